@@ -528,23 +528,34 @@ def new_text_in_the_old_vocabulary(_root):
         return f"diff --git a/{path} b/{path}\n--- a/{path}\n+++ b/{path}\n@@ -1 +7 @@\n" + "\n".join(lines) + "\n"
 
     better = vocabulary.terms("folder, folders = directory\n")
-    only(vocabulary.check(diff("a.c", "+int a;", "+/* Makes the folder. */"), better), "a.c:8", "directory")
+    only(vocabulary.check(diff("a.js", "+int a;", "+/* Makes the folder. */"), better), "a.js:8", "directory")
     only(vocabulary.check(diff("a.md", "+Folders are kept."), better), "a.md:7", "directory")
-    assert vocabulary.check(diff("a.c", "+make(folder);"), better) == []
+    assert vocabulary.check(diff("a.js", "+make(folder);"), better) == []
     assert vocabulary.check(diff("a.md", "-The folder is old.", "+The folder is new."), better) == []
+
+
+@case
+def whole_c_files_use_the_vocabulary(root):
+    better = vocabulary.terms("folder, for good = directory\n")
+    plant(root, "proto/a.toml", '[[struct]]\nname = "move"\nfields = [{id=1, name="old_folder"}]\n')
+    plant(root, "src/a.c", 'int a[MOVE_OLD_FOLDER_MAX] = {m->old_folder, "folder", unfolder}; /* the key `folder` */\n')
+    assert list(vocabulary.check_c_files(root, better)) == []
+    for text in ("int make_folder;", "#define FOLDER_MAX 1", "/* It is gone for\n * good. */", 'puts("no such folder");'):
+        plant(root, "test/b.c", "\n" + text + "\n")
+        only(list(vocabulary.check_c_files(root, better)), "test/b.c:2", "directory")
 
 
 @case
 def text_that_users_read(root):
     plant(root, "docs/a.md", "# A title\n\n[here](#a-title), and `folder` as code.\n")
-    plant(root, "src/lib/base/a.c", '/* a "quoted folder" */ const char *key = "folder";\n')
+    plant(root, "src/a.js", '/* a "quoted folder" */ const key = "folder";\n')
     assert user_text.check(root) == []
     for text, problem in (("[there](a.md#other)", "#other"), ("The folder.", "directory"), ("word " * 25, "125 columns")):
         plant(root, "docs/b.md", text + "\n")
         only(user_text.check(root), "docs/b.md:1", problem)
     plant(root, "docs/b.md", "")
-    plant(root, "src/lib/base/a.c", 'const char *why = "no such folder";\n')
-    only(user_text.check(root), "src/lib/base/a.c:1", "directory")
+    plant(root, "src/a.js", 'const why = "no such folder";\n')
+    only(user_text.check(root), "src/a.js:1", "directory")
 
 
 def main():

@@ -14,7 +14,6 @@ import layers  # noqa: E402
 import vocabulary  # noqa: E402
 
 WIDTH = 120
-PARSED = {" ITSELF   IN ALL  PROCESSOR TIME IN"}  # released text that scripts search for
 STRING = re.compile(r"""/\*.*?\*/|'(?:\\.|[^'\\])'|"((?:\\.|[^"\\\n])*)\"""", re.S)
 LINK = re.compile(r"\]\(([^)#:]*)#([^)]+)\)")
 
@@ -26,7 +25,7 @@ def wrong_words(where: str, text: str, better: dict[str, str]) -> Iterator[str]:
 
 def check_strings(path: str, text: str, better: dict[str, str]) -> Iterator[str]:
     for found in STRING.finditer(text):
-        if found[1] and " " in found[1] and found[1] not in PARSED:
+        if found[1] and " " in found[1]:
             yield from wrong_words("%s:%d" % (path, text.count("\n", 0, found.start()) + 1), found[1], better)
 
 
@@ -52,7 +51,7 @@ def check(root: str) -> list[str]:
     better = vocabulary.terms(layers.read(layers.ROOT, vocabulary.LIST))
     pages = {path: layers.read(root, path) for path in layers.files(root, ["."], (".md",)) if path.startswith("docs/") or "/" not in path}
     problems = [problem for path in pages for problem in check_page(path, pages, better)]
-    for path in layers.files(root, ["src"], (".c", ".h", ".js")):
+    for path in layers.files(root, ["src"], (".js",)):
         problems += check_strings(path, layers.read(root, path), better)
     for path in layers.files(root, ["docs", "deploy"], (".yaml", ".yml", ".json", ".in")):
         for number, line in enumerate(layers.read(root, path).splitlines(), 1):

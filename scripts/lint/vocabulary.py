@@ -1,10 +1,12 @@
 #!/usr/bin/python3
-"""scripts/lint/vocabulary.py: text that is new since the last release uses the terms of scripts/lint/vocabulary.txt.
+"""scripts/lint/vocabulary.py: sources and documents use the terms of scripts/lint/vocabulary.txt.
 
-It checks documents, comments and strings. An edit may keep a word that it removes from the same file. Identifiers are
-not checked, because new code has to call existing code by its names.
+C files are checked whole: comments, sentences in strings, identifiers and the file's name. The names that proto/ and
+include/ declare are public, and exempt. In other files, only prose that is new since release 0.2.0 is checked, and an edit may keep
+a word that it removes from the same file.
 """
 import collections
+import functools
 import os
 import re
 import subprocess
@@ -16,8 +18,11 @@ import layers  # noqa: E402
 
 LIST = "scripts/lint/vocabulary.txt"
 SINCE = "436b2a3"
-EXEMPT = (LIST, "scripts/lint/user_text.py", "scripts/lint/selftest.py", "docs/internals/protocol.md", "test/fuzz/seeds/")
-CODE = (".c", ".h", ".py", ".js", ".build")
+EXEMPT = (LIST, "scripts/lint/vocabulary.py", "scripts/lint/selftest.py", "docs/internals/protocol.md", "test/fuzz/seeds/")
+C_FILES = (".c", ".h")
+C_TOKEN = re.compile(r"""(?P<text>/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*")|'(?:\\.|[^'\\\n])+'|(?P<name>\w+)""", re.S)
+PARSED = {" ITSELF   IN ALL  PROCESSOR TIME IN"}  # released text that scripts search for
+CODE = (".py", ".js", ".build")
 PROSE_IN_CODE = re.compile(r'^\s*\* .*|/\*.*|//.*|#\s.*|""".*|"(?:\\.|[^"\\])* (?:\\.|[^"\\])*"')
 DECLARED_NAME = re.compile(r'(member|label) = "\w+"')  # an identifier, in C or in traces
 HUNK = re.compile(r"@@ -\S+ \+(\d+)")
@@ -66,14 +71,45 @@ def check(diff: str, better: dict[str, str]) -> list[str]:
     return problems
 
 
+def public_names(root: str) -> set[str]:
+    """In lower case. The generators join the name of a type with that of its field or value."""
+    names = {token["name"] for path in layers.files(root, ["include"], C_FILES) for token in C_TOKEN.finditer(layers.read(root, path))}
+    for path in layers.files(root, ["proto"], (".toml",)):
+        for declaration in re.split(r"^\[\[", layers.read(root, path), flags=re.M):
+            declared = re.findall(r'\b(?:name|member) ?= ?"(\w+)"', declaration)
+            names.update(f"{prefix}{name}{suffix}" for name in declared for prefix in ("", f"{declared[0]}_", "effect_", "event_", "wire_")
+                         for suffix in ("", "_n", "_max", "_max_items", "_encode", "_decode", "_type", "_name"))
+    return {name.lower() for name in names if name}
+
+
+def check_c_files(root: str, better: dict[str, str]) -> Iterator[str]:
+    in_prose, public = pattern_of(better), public_names(root)
+    in_name = re.compile(r"\b(%s)\b" % "|".join(better))
+
+    @functools.cache
+    def words_of(name: str) -> list[str]:
+        return [] if name.lower() in public else in_name.findall(name.lower().replace("_", " "))
+
+    for path in layers.files(root, ["src", "include", "test"], C_FILES):
+        text = layers.read(root, path)
+        yield from (f'{path}:1: "{word}" in its name: write {better[word]}' for word in words_of(path))
+        for token in C_TOKEN.finditer(text):
+            words = words_of(token["name"] or "")
+            if " " in (token["text"] or "") and token[0][1:-1] not in PARSED:
+                words = in_prose.findall(prose("", re.sub(r"\n *\*? *", " ", token[0])))
+            for word in map(str.lower, words):
+                yield '%s:%d: "%s": write %s' % (path, text.count("\n", 0, token.start()) + 1, token["name"] or word, better[word])
+
+
 def main() -> None:
-    done = subprocess.run(["git", "-c", "diff.renameLimit=0", "diff", "-M30%", "-U0", SINCE], cwd=layers.ROOT,
+    done = subprocess.run(["git", "-c", "diff.renameLimit=0", "diff", "-M30%", "-U0", SINCE, "--", ":!*.[ch]"], cwd=layers.ROOT,
                           capture_output=True, check=False)
-    if done.returncode != 0:
+    better = terms(layers.read(layers.ROOT, LIST))
+    problems = [*check_c_files(layers.ROOT, better), *check(done.stdout.decode(errors="replace"), better)]
+    if done.returncode != 0 and not problems:
         print(f"skipped: this checkout does not have commit {SINCE}")
         sys.exit(layers.SKIPPED)
-    layers.finish(check(done.stdout.decode(errors="replace"), terms(layers.read(layers.ROOT, LIST))),
-                  "Use the term that Docker, Kubernetes, Nomad or systemd uses.")
+    layers.finish(problems, "Use the term that Docker, Kubernetes, Nomad or systemd uses.")
 
 
 if __name__ == "__main__":
