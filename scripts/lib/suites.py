@@ -13,6 +13,7 @@ import sys
 import time
 
 import scheduler
+import skips
 import testplan
 from layers import ROOT, SKIPPED
 from testplan import SUITES, TIERS, suite_of
@@ -86,12 +87,23 @@ def report(result, tally):
                 say(f"    {name}: {line.strip()}")
 
 
+def fail_unlisted_skips(result, tally):
+    """Otherwise a machine without root or btrfs would pass CI without running the tests that need them."""
+    lines = skips.missing_lines(result.job.name, result.output, tally.skipped)
+    if lines:
+        tally.failed += len(lines)
+        tally.skipped = max(0, tally.skipped - len(lines))
+        result.output += f"\nA skip fails in CI. Provide what is missing, or add to {skips.ALLOWED}:\n" + "\n".join(lines)
+
+
 def run_tests(tests):
     """Their total, and the result of each job."""
     total, by_suite, results = Tally(), collections.defaultdict(Tally), []
     for result in scheduler.run(testplan.ready_to_run(tests), len(os.sched_getaffinity(0))):
         is_build = result.job.name in testplan.BUILDS
         tally = Tally() if is_build and result.status == 0 else tally_of(result.output, result.status)
+        if os.environ.get("CI") == "true":
+            fail_unlisted_skips(result, tally)
         report(result, tally)
         total.add(tally)
         by_suite[suite_of(result.job.name)].add(tally)

@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 """The test harness itself: the scheduler of scripts/test, its selection of tests, loopback addresses and teardown."""
+import contextlib
+import io
 import os
 import pathlib
 import random
@@ -13,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 import addresses  # noqa: E402
 import cluster  # noqa: E402
 import scheduler  # noqa: E402
+import skips  # noqa: E402
 import suites  # noqa: E402
 import testplan  # noqa: E402
 from scheduler import Job  # noqa: E402
@@ -164,6 +167,34 @@ class Selection(unittest.TestCase):
 
     def test_the_quick_tier_needs_no_further_build(self):
         self.assertEqual([test.name for test in suites.select([], self.SUITES, "build-test") if test.after], [])
+
+
+class Skips(unittest.TestCase):
+    KINDS = [("skipped: no root\n", 77), ("", 77), ("ok: a\nskipped: b: no btrfs\n1 passed, 0 failed, 1 skipped\n", 0),
+             ("1 passed, 0 failed, 1 skipped\n", 0), ("skipped: power loss\n1 passed, 0 failed, 0 skipped\n", 0), ("OK (skipped=1)\n", 0),
+             ("[  SKIPPED ] zones\n[  PASSED  ] 2 test(s).\n[  SKIPPED ] 1 test(s), listed below:\n[  SKIPPED ] zones\n", 0)]
+
+    def outcome(self, output, status, allowed="", ci="true"):
+        """The number of failures, and the last line of the output."""
+        result = scheduler.Result(shell("unit/a"), status, output)
+        with mock.patch("scheduler.run", return_value=[result]), mock.patch("testplan.ready_to_run"), mock.patch("suites.say"), \
+                mock.patch("layers.read", return_value=allowed), mock.patch.dict(os.environ, CI=ci):
+            return suites.run_tests([])[0].failed, result.output.rpartition("\n")[2]
+
+    def test_each_kind_fails_in_ci_until_the_printed_line_is_listed(self):
+        for kind in self.KINDS:
+            with self.subTest(kind):
+                failed, line = self.outcome(*kind)
+                self.assertEqual(failed, 1)
+                self.assertRaises(ValueError, skips.parse, line)
+                line = line.replace("REASON", "a reason")
+                self.assertEqual(self.outcome(*kind, allowed=line)[0], 0)
+                self.assertEqual(self.outcome(*kind, allowed=line.replace("unit/a", "unit/b"))[0], 1)
+                self.assertEqual(self.outcome(*kind, allowed="unit/a | another skip | a reason")[0], 1)
+                self.assertEqual(self.outcome(*kind, ci="")[0], 0)
+
+    def test_the_list_is_well_formed(self):
+        skips.parse(pathlib.Path(testplan.ROOT, skips.ALLOWED).read_text())
 
 
 class Addresses(unittest.TestCase):
