@@ -70,6 +70,37 @@ def expect(what, found, wanted):
         raise Failed("%s: %r, not %r" % (what, found, wanted))
 
 
+def expect_in(what, part, whole):
+    """Failed, with both values, unless the text or collection has this part."""
+    if part not in whole:
+        raise Failed("%s: %r is not in %r" % (what, part, whole))
+
+
+def expect_not_in(what, part, whole):
+    if part in whole:
+        raise Failed("%s: %r is in %r" % (what, part, whole))
+
+
+def expect_error(peer, code, *words):
+    """Failed unless this kith command fails with this error code. Returns the message."""
+    done = peer.kith("-o", "json", *words, check=False)
+    errors = [json.loads(line) for line in done.stderr.splitlines() if line.startswith('{"error"')]
+    if done.returncode == 0 or not errors or errors[0]["code"] != code:
+        raise Failed("kith %s: expected the error %s, got exit status %d: %s" % (" ".join(words), code, done.returncode, done.stderr))
+    return errors[0]["error"]
+
+
+def eventually(what, hosts, read, wanted, seconds=60):
+    """Waits until read(host) equals `wanted` on all hosts in the same round. A failure shows the last values that differed."""
+    def look():
+        differing = {host.name: found for host in hosts if (found := read(host)) != wanted}
+        if differing:
+            raise Failed("%r, not %r" % (differing, wanted))
+        return True
+
+    wait(what, look, seconds)
+
+
 def has_private_networks():
     """Whether a kithd has set them up, with its routes and firewall rules, in the network that the test was started in."""
     return os.readlink("/proc/thread-self/ns/net") == FIRST_NETWORK and any(name == "kith0" for _, name in socket.if_nameindex())
@@ -292,6 +323,16 @@ class Cluster:
 
         wait("%d peers see each other's new start" % len(self.peers), look, seconds)
 
+    def let_react(self, seconds):
+        """For a test that nothing happens. Unlike a sleep, this proves as much on a loaded machine: the time starts when all
+        running hosts have the same state, and whatever they decide meanwhile has reached all of them on return."""
+        def agree():
+            return len({peer.ask("info")["digest"] for peer in self.running()}) == 1
+
+        wait("the same state on all hosts", agree, 120)
+        time.sleep(seconds)
+        wait("the same state on all hosts", agree, 120)
+
     def incarnations(self):
         """Each running peer's, by name, as it knows itself."""
         return {p.name: m["incarnation"] for p in self.running() for m in p.ask("members") if m["name"] == p.name}
@@ -331,11 +372,20 @@ def finish(main):
         sys.exit(SKIPPED)
 
 
-def story(*steps):
-    """Runs test functions one after another and prints the closing line that scripts/test reads. Exit status."""
+def story(*steps, independent=False):
+    """Runs test functions one after another and prints the closing line that scripts/test reads. Exit status.
+
+    After a failure, the steps with the same fixture as their first argument are not run, because its state is unknown.
+    With `independent` they are: each step then has to clean up after itself.
+    """
     passed = failed = skipped = 0
+    broken = []
     for step in steps:
         told = getattr(step, "func", step)  # of a functools.partial: the function itself
+        fixture = next(iter(getattr(step, "args", ())), None)
+        if any(fixture is other for other in broken):
+            print("not run after that failure: %s" % told.__name__, flush=True)
+            continue
         try:
             step()
             passed += 1
@@ -345,6 +395,8 @@ def story(*steps):
             print("skipped: %s: %s" % (told.__name__, e), flush=True)
         except Failed as e:
             failed += 1
+            if not independent and not isinstance(fixture, (str, int, type(None))):
+                broken.append(fixture)
             for shared in getattr(step, "args", ()):  # a cluster of the case's own has shown them at its end
                 if isinstance(shared, Cluster):
                     shared.show_logs()

@@ -3,18 +3,23 @@ import contextlib
 import functools
 import json
 import os
+import pathlib
 import re
+import signal
 import socket
 import subprocess
 import textwrap
 import threading
+import time
 from collections.abc import Iterator
 from typing import Any
 
+import procfs
 from bench_rows import Rows
 from cluster import ROOT, Cluster, Failed, wait
 from fetch import fetched
 from foreign import Foreign
+from proxied import request
 
 Endpoint = dict[str, Any]  # as `kith endpoints` tells it
 NET, BY_HAND = "127.9.2", "127.9.2.99"
@@ -24,6 +29,7 @@ SERVERS, BUSY = 10, 0.7
 WORKERS = 4          # requests that a server works on at once
 OVERLOAD, OVERLOAD_MS = 1.6, 250
 SLOW = 1.3           # times the p99 without the slow one
+RESTART_S = 4
 FAILING = 0.5        # % of the requests that fail while one of ten servers answers with errors alone
 
 NGINX = """
@@ -274,6 +280,18 @@ def failing(rows: Rows, lab: Lab) -> None:
     rows.add("one of ten fails", "errors", "%", 100 * errors / requests, FAILING)
 
 
+def restart(rows: Rows, lab: Lab) -> None:
+    """HAProxy's worker is killed, as the kernel does when memory is short."""
+    at = lab.at("web")
+    haproxies = [pid for pid in procfs.descendants(lab.peers[0].runners())
+                 if pathlib.Path("/proc/%d/comm" % pid).read_text(encoding="utf-8") == "haproxy\n"]
+    worker = next(pid for pid in haproxies if not set(procfs.descendants([pid])) - {pid})
+    began = time.monotonic()
+    os.kill(worker, signal.SIGKILL)
+    wait("a new HAProxy", lambda: not os.path.exists("/proc/%d" % worker) and request(at)[0] == 200, 60)
+    rows.add("HAProxy is killed", "until the next response", "s", time.monotonic() - began, RESTART_S)
+
+
 def proxies(rows: Rows, rounds: int) -> None:
     with Lab() as lab:
         lab.begin()
@@ -282,3 +300,4 @@ def proxies(rows: Rows, rounds: int) -> None:
             unequal(rows, lab, where)
             failing(rows, lab)
             overload(rows, lab)
+        restart(rows, lab)

@@ -16,7 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../bench"))
 from addresses import loopback_net  # noqa: E402
 from bench_messages import cached, start_redis  # noqa: E402
-from cluster import ROOT, Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
+from cluster import ROOT, Cluster, Failed, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 from drivers.nats import Nats, with_program  # noqa: E402
 from fetch import fetched, from_npm  # noqa: E402
 
@@ -144,7 +144,7 @@ def mistakes_are_named(cluster):
     for queue in ("small", "other"):
         expect("delayed", kith("receive", queue, "--ack", "--count", "1", "--timeout", "60s", timeout=90), "for %s\n" % queue)
     with begun(cluster, "send", "small", "--lines", stdin=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8") as sender:
-        expect("a full queue", "the first 2 lines were accepted" in sender.communicate("\ufeffa\r\nb\r\nc\r\n", timeout=60)[1], True)
+        expect_in("a full queue", "the first 2 lines were accepted", sender.communicate("\ufeffa\r\nb\r\nc\r\n", timeout=60)[1])
     lines = kith("receive", "small", "-o", "json").splitlines()
     expect("as an editor saves them", [json.loads(line)["payload"] for line in lines], ["a", "b"])
     says(cluster, 1, "7 of the messages did not arrive", "receive", "small", "--count", "9", "--timeout", "2s")
@@ -200,7 +200,7 @@ def others_pay_nothing(cluster):
     expect("ports", ports_of(peer), cluster.plain_ports)
     expect("the bus has some", ports_of(cluster.peers[0]) > ports_of(peer), True)
     with open("/proc/%d/maps" % peer.pid, encoding="utf-8") as f:
-        expect("libraries", "libnats" in f.read(), False)
+        expect_not_in("libraries", "libnats", f.read())
 
 
 def interrupt(cluster, copy, ending, how):
@@ -216,7 +216,7 @@ def interrupt(cluster, copy, ending, how):
 
 def grow_with_interruptions(cluster, copy):
     """Everybody is told of the folder, no other one is taken, and a stream that is in the way holds up no other."""
-    expect("when it is told to end", "run the same command again" in interrupt(cluster, copy, ".snapshot", signal.SIGTERM), True)
+    expect_in("when it is told to end", "run the same command again", interrupt(cluster, copy, ".snapshot", signal.SIGTERM))
     for words in (["messages", "grow", copy + "2"], ["send", "mail", "x"], ["send", "mail.x", "x"], ["queue", "new", "fresh"]):
         says(cluster, 1, "kith messages grow %s (on" % os.path.realpath(copy), *words)
     says(cluster, 0, "is growing", "messages")
@@ -250,7 +250,7 @@ def one_server_becomes_three(cluster):
     third.start("--messages")
     cluster.wait_alive(60)
     copy = os.path.join(cluster.folder, "copy")
-    expect("with MQTT open", "MQTT is enabled" in cluster.kith("messages", "grow", copy, addr=first.socket, check=False).stderr, True)
+    expect_in("with MQTT open", "MQTT is enabled", cluster.kith("messages", "grow", copy, addr=first.socket, check=False).stderr)
     path = os.path.join(cluster.folder, "closed.yaml")
     with open(path, "w", encoding="utf-8") as f:
         f.write(re.sub(r" mqtt \{.*?\n +\}|, mqtt: 8883", "", first.kith("service", "kith-nats", "--file"), flags=re.DOTALL))

@@ -13,7 +13,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 from bridged import Side, free_path  # noqa: E402
-from cluster import Failed, expect, finish, on, story, wait  # noqa: E402
+from cluster import Failed, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 from drivers.nats import Nats, with_program  # noqa: E402
 from hosts import Namespaces  # noqa: E402
 
@@ -123,14 +123,14 @@ def nothing_crosses_by_itself(lab):
     lab.eu.say("send", "SECRET", "the recipe")
     lab.us.refuses("must export it", "send", "mail@eu", "hello")
     lab.us.refuses("has to export it", "receive", "ORDERS@eu")
-    expect("the service", "kith-bridge" in lab.eu.services() | lab.us.services(), False)
+    expect_not_in("the service", "kith-bridge", lab.eu.services() | lab.us.services())
 
 
 def what_is_exported_crosses(lab):
     """what is exported crosses, with subjects and priorities, up to the largest message"""
     warned = lab.eu.run("bridge", "export", "us", "--streams", "ORD*,ODRERS", "--queues", "ORDERS").stderr
     expect("warnings", ("no stream ODRERS" in warned, "ORDERS is a stream, not a queue" in warned, "ORD*" in warned), (True, True, False))
-    expect("no warning", "warning" in lab.eu.run(*EXPORTS).stderr, False)
+    expect_not_in("no warning", "warning", lab.eu.run(*EXPORTS).stderr)
     lab.us.until("ORDERS@eu", 3)
     wait("the queues", lambda: set(lab.us.has()) == {"ORDERS@eu", "mail@eu", "small@eu", "ranked@eu"}, PATIENT_S, 0.5)
     first = json.loads(lab.us.say("-o", "json", "receive", "ORDERS@eu", "--count", "1"))
@@ -250,7 +250,7 @@ def a_rule_works_backwards(lab):
     wait("it is closed", lambda: "_CLOSED" in lab.us.say("queue", "small@eu"), PATIENT_S, 0.5)
     lab.us.refuses("is closed", "send", "small@eu", "more")
     expect("what waits", lab.us.lines("small@eu"), ["held"])
-    expect("held back", "ORDERS (home)" in lab.eu.say("-o", "json", "bridge", "us"), True)
+    expect_in("held back", "ORDERS (home)", lab.eu.say("-o", "json", "bridge", "us"))
     lab.us.say("residency", "-", given="residency: ours\nmatch: {queues: [ranked@eu, ranked@asia]}\nstay: [US]\n")
     shown = lab.us.say("-o", "json", "bridge", "eu")
     expect("held back on the way there", ("ranked@eu (ours)" in shown, shown.count("(ours)")), (True, 1))

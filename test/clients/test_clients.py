@@ -12,7 +12,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
-from cluster import ROOT, Cluster, expect, on, story, wait  # noqa: E402
+from cluster import ROOT, Cluster, eventually, expect, on, story, wait  # noqa: E402
 from fetch import fetched, from_npm  # noqa: E402
 from web import PORT, get  # noqa: E402
 
@@ -113,7 +113,7 @@ def main():
     with Cluster(3, net=NET, secure=False) as cluster:
         cluster.start("--insecure")
         cluster.wait_alive(60)
-        wait("HTTP", lambda: all(len(get(p, "/api/v1/members")[0]) == 3 for p in cluster.peers), 20)
+        eventually("HTTP", cluster.peers, lambda p: len(get(p, "/api/v1/members")[0]), 3, 20)
         return story(*on(cluster, clients_of_npm_work, a_database_fails_over))
 
 

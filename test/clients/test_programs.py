@@ -12,7 +12,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, Failed, expect, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, eventually, expect, expect_in, on, story, wait  # noqa: E402
 from fetch import from_conda  # noqa: E402
 from foreign import Foreign  # noqa: E402
 from web import PORT, get, put  # noqa: E402
@@ -41,7 +41,7 @@ def consuls_own_command_line_works(cluster):
     members = [line.split()[:7] for line in consul("members").splitlines()[1:]]
     version = get(peer, "/v1/agent/version")[0]["HumanVersion"]
     expect("members", members, [["h%d" % n, "%s.%d:%d" % (NET, n, PORT), "alive", "server", version, "2", "dc1"] for n in (1, 2, 3)])
-    expect("info", "members = 3" in consul("info"), True)
+    expect_in("info", "members = 3", consul("info"))
     consul("kv", "put", "cli/a", "hello")
     expect("kv", consul("kv", "get", "cli/a"), "hello\n")
     consul("kv", "import", "-", input=consul("kv", "export", "cli/").replace("cli/a", "cli/b"))
@@ -57,7 +57,7 @@ def consuls_own_command_line_works(cluster):
     expect("lock", consul("lock", "cli/lock", "echo locked"), "locked\n")
     expect("semaphore", consul("lock", "-n", "2", "cli/two", "echo locked"), "locked\n")
     consul("maint", "-enable", "-service=cli", "-reason=new disk")
-    expect("maintenance", "new disk" in consul("maint"), True)
+    expect_in("maintenance", "new disk", consul("maint"))
     consul("maint", "-disable", "-service=cli")
     consul("event", "-name=deploy", "v1")
     consul("reload")
@@ -178,7 +178,7 @@ def main():
     with Cluster(3, net=NET, secure=False) as cluster:
         cluster.start("--insecure", "--datacenter", "dc1")
         cluster.wait_alive(60)
-        wait("HTTP", lambda: all(len(get(p, "/api/v1/members")[0]) == 3 for p in cluster.peers), 20)
+        eventually("HTTP", cluster.peers, lambda p: len(get(p, "/api/v1/members")[0]), 3, 20)
         return story(*on(cluster, opentofu_keeps_its_state, traefik_routes_by_tags, vault_keeps_its_secrets,
                          consuls_own_command_line_works))
 

@@ -13,7 +13,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, finish, on, story, wait  # noqa: E402
 from drivers.nats import Nats, with_program  # noqa: E402
 
 NET = loopback_net()
@@ -141,7 +141,7 @@ def failures_are_shown(cluster):
     peer = cluster.peers[0]
     send(cluster, "bad", range(3))
     wait("the list", lambda: figures(cluster, "bad") == (3, 0, 0, 3), 60, 0.5)
-    expect("the log", "bad: a message for f.bad is a dead letter: it is refused: no tea" in peer.kith("logs", "kith-rules"), True)
+    expect_in("the log", "bad: a message for f.bad is a dead letter: it is refused: no tea", peer.kith("logs", "kith-rules"))
     send(cluster, "astray", [0])
     wait("a stream's receipt is no answer", lambda: figures(cluster, "astray") == (1, 0, 0, 1), 60, 0.5)
     before = pids(cluster, "kith-rules")

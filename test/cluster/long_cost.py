@@ -14,7 +14,7 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 from api_client import kith_as, owner_token, request  # noqa: E402
-from cluster import ROOT, Cluster, Failed, Skipped, expect, finish, story, wait  # noqa: E402
+from cluster import ROOT, Cluster, Failed, Skipped, expect, expect_not_in, finish, story, wait  # noqa: E402
 from cost_cases import BODY_CASES, PARSERS, WHOLE, as_bytes, each, routes  # noqa: E402
 from instructions import callgrind, count_inputs, take_dump  # noqa: E402
 
@@ -134,7 +134,7 @@ class Daemon:
         """Counts from the end of the last call. Background work only adds, so callers use the least of several counts."""
         token = None if route in WITHOUT_TOKEN else self.viewer if AS_VIEWER.search(route) else self.owner
         status = request(self.peer, route.split()[0], path, token, body).status
-        expect("%s fails with %d" % (route, status), status in (500, 503), False)
+        expect_not_in("%s fails with %d" % (route, status), status, (500, 503))
         return self.take()
 
     def wait_idle(self, dumps=50):

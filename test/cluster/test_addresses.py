@@ -4,7 +4,7 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import Cluster, Peer, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Peer, eventually, expect, finish, on, story, wait  # noqa: E402
 from hosts import Namespaces  # noqa: E402
 
 OLD, NEW = "10.86.1", "10.86.2"
@@ -89,8 +89,7 @@ def all_hosts_move(lab):
         os.unlink(lab.token(peer.number))  # who has joined needs it no more
     lab.start()
     lab.wait_restarted(30, before)
-    for peer in lab.peers:
-        expect("addresses that %s knows" % peer.name, {m["addr"].rsplit(".", 1)[0] for m in peer.ask("members")}, {NEW})
+    eventually("the new addresses", lab.peers, lambda peer: {m["addr"].rsplit(".", 1)[0] for m in peer.ask("members")}, {NEW})
 
 
 def move(lab, peer, address):

@@ -4,7 +4,7 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import Cluster, expect, on, story  # noqa: E402
+from cluster import Cluster, expect, expect_in, on, story  # noqa: E402
 
 
 def failure_of(cluster, batch):
@@ -26,14 +26,14 @@ def a_passed_deadline_has_its_reason(cluster):
     """A program that exits may do better at its next start, so the batch waits."""
     said = failure_of(cluster, "commands: [{apply: {service: crash, run: {exec: [sh, -c, exit 3]}, restart: {backoff: [1m]}}, "
                                "deadline: 6s}]")
-    expect(said, "by its deadline: crash: " in said, True)
+    expect_in(said, "by its deadline: crash: ", said)
 
 
 def a_crash_is_named_while_the_next_process_runs(cluster):
     """The program exits at its first start, and runs for less than `min_up` by the deadline."""
     said = failure_of(cluster, "commands: [{apply: {service: again, run: {exec: [sh, -c, 'mkdir once && exit 3; exec sleep 600']}, "
                                "min_up: 5m, restart: {backoff: [100ms]}}, deadline: 8s}]")
-    expect(said, "by its deadline: again: it has exited 1 time" in said, True)
+    expect_in(said, "by its deadline: again: it has exited 1 time", said)
 
 
 def main():

@@ -14,7 +14,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, expect, on, story, wait  # noqa: E402
+from cluster import Cluster, eventually, expect, on, story, wait  # noqa: E402
 from web import get, put  # noqa: E402
 
 NET = loopback_net()
@@ -233,7 +233,7 @@ def main():
         for i, peer in enumerate(cluster.peers):
             peer.start("--insecure", *(["--check-scripts"] if i == 2 else []))
         cluster.wait_alive(60)
-        wait("HTTP", lambda: all(len(get(p, "/api/v1/members")[0]) == 3 for p in cluster.peers), 20)
+        eventually("HTTP", cluster.peers, lambda p: len(get(p, "/api/v1/members")[0]), 3, 20)
         return story(*on(cluster, each_kind_is_run, a_check_by_tls_asks_for_the_name_that_is_given,
                          what_answers_badly_is_bounded, health_follows_in_a_row,
                          a_host_has_them_and_they_outlast_the_daemon))

@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import Cluster, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 
 PORT = 2222
@@ -79,7 +79,7 @@ def contexts(lab):
     second = lab.peers[1].socket
     expect("hosts", [lab.reached(), lab.reached("--context", "two"), lab.reached(KITH_CONTEXT="two"), lab.reached(KITH_ADDR=second),
                      lab.reached("-a", second), lab.reached("--context", "one", KITH_ADDR=second)], ["h1", "h2", "h2", "h2", "h2", "h1"])
-    expect("an unknown one", b"no context three" in lab.cli("info", "--context", "three", status=1), True)
+    expect_in("an unknown one", b"no context three", lab.cli("info", "--context", "three", status=1))
     lab.cli("context", "create", "one", "ssh://h2", status=1)
     lab.cli("context", "create", "../x", "ssh://h2", status=1)
 
@@ -90,21 +90,21 @@ def keys(lab):
     directory = json.loads(lab.cli("context", "show", "tcp", "-o", "json"))["directory"]
     shutil.copytree(lab.operator, directory, dirs_exist_ok=True)
     expect("host", lab.reached("--context", "tcp"), "h2")
-    expect("refusal", b"back it up" in lab.cli("context", "rm", "tcp", status=1), True)
+    expect_in("refusal", b"back it up", lab.cli("context", "rm", "tcp", status=1))
     lab.cli("context", "rm", "tcp", "--force")
     expect("directory", os.path.exists(directory), False)
-    expect("setup beside other keys", b"in no context" in lab.cli("setup", "ssh://h1", "--dir", lab.operator, status=1), True)
+    expect_in("setup beside other keys", b"in no context", lab.cli("setup", "ssh://h1", "--dir", lab.operator, status=1))
 
 
 def bad_addresses(lab):
     """An address never becomes an option or shell text, and host keys are checked"""
     for address in ("ssh://-oProxyCommand=x", "ssh://h1;id", "ssh://$(id)@h1", "ssh://h1:0", "ssh://h1:65536", "ssh://", "ssh://[::1"):
-        expect(address, b"is not an address" in lab.cli("-a", address, "info", status=1), True)
+        expect_in(address, b"is not an address", lab.cli("-a", address, "info", status=1))
     known = (lab.home / "known").read_text()
     (lab.home / "known").write_text("")
     errors = lab.cli("info", status=1)
     (lab.home / "known").write_text(known)
-    expect("an unknown key", b"Host key verification failed" in errors, True)
+    expect_in("an unknown key", b"Host key verification failed", errors)
 
 
 def streams(lab):
@@ -116,7 +116,7 @@ def streams(lab):
     port = json.loads(lab.cli("endpoints", "web", "-o", "json"))[0]["port"]
     with lab.background("logs", "-f", "web") as logs, lab.background("forward", "web", "0:%d" % port) as forward:
         try:
-            expect("the first line", b"started" in logs.stdout.readline(), True)
+            expect_in("the first line", b"started", logs.stdout.readline())
             with socket.create_connection(("127.0.0.1", int(forward.stdout.readline().split()[0].split(b":")[1])), 60) as connection:
                 connection.sendall(b"GET /marker HTTP/1.0\r\n\r\n")
                 expect("response", connection.makefile("rb").read(12), b"HTTP/1.0 404")
@@ -129,9 +129,9 @@ def streams(lab):
 def next_host(lab):
     """A context uses the next host when one is down, and refuses commands that are about one host"""
     lab.cli("context", "create", "one", "ssh://h1", "ssh://h2", "--force")
-    expect("leave", b"acts on one host" in lab.cli("leave", status=2), True)
+    expect_in("leave", b"acts on one host", lab.cli("leave", status=2))
     lab.peers[0].kill()
-    expect("the error", b"kithd is not running" in lab.cli("-a", "ssh://h1", "info", status=1), True)
+    expect_in("the error", b"kithd is not running", lab.cli("-a", "ssh://h1", "info", status=1))
     expect("host", lab.reached(), "h2")
     expect("tried first from now on", (lab.home / ".config/kith/contexts/one/last-host").read_text(), "ssh://h2")
 

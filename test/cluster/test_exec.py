@@ -12,7 +12,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 import images  # noqa: E402
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, finish, on, story, wait  # noqa: E402
 
 PLAIN = """
 service: plain
@@ -92,7 +92,7 @@ def it_is_a_terminal(cluster, name):
         until = time.monotonic() + 30
         while what not in seen and time.monotonic() < until:
             seen += os.read(master, 4096)
-        expect("%r on the terminal" % what, what in seen, True)
+        expect_in("%r on the terminal" % what, what, seen)
 
     read(b"terminal xterm")
     os.write(master, b"typed\r")
@@ -152,7 +152,7 @@ def an_upload_that_ends_early(cluster):
                 wait("its shell", lambda: any(b"\0in/file\0" in one for one in command_lines()), 30)
             finally:
                 source.truncate(0)
-            expect("the message", b"incomplete" in process.communicate(timeout=60)[1], True)
+            expect_in("the message", b"incomplete", process.communicate(timeout=60)[1])
     expect("the status and the file", (process.returncode, run(cluster, "plain/0", "--", "head", "-c", "9", "in/real")[1]),
            (1, b"new\n"))
 
@@ -203,7 +203,7 @@ def who_is_wrong(cluster):
     with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         process.stdout.readline()
         process.kill()
-        expect("a forward to a missing slot", b"plain/7 is not running" in process.stderr.read(), True)
+        expect_in("a forward to a missing slot", b"plain/7 is not running", process.stderr.read())
 
 
 def main():

@@ -11,7 +11,7 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, finish, on, story, wait  # noqa: E402
 
 NET = loopback_net()
 
@@ -52,7 +52,7 @@ def files_follow(cluster):
     after = peer.ask("instances", "proxy")[0]
     expect("its process", (after["pid"], after["restarts"]), (before["pid"], 0))
     said = peer.kith("service", "proxy", "--file")
-    expect("the file as it was written", "text: |\n      # ${$}{a comment}\n      to ${endpoint.db};\n" in said, True)
+    expect_in("the file as it was written", "text: |\n      # ${$}{a comment}\n      to ${endpoint.db};\n", said)
 
 
 PROGRAM = b"#!/bin/sh\necho runs out of $(dirname $0)\nexec sleep 1000\n"

@@ -17,7 +17,7 @@ import tomllib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
-from cluster import ROOT, Failed, expect, finish, on, story, wait  # noqa: E402
+from cluster import ROOT, Failed, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 from drivers.nats import server_program  # noqa: E402
 from hosts import Namespaces  # noqa: E402
 from proxied import ProxiedCluster, debian_haproxy, newest_haproxy, request  # noqa: E402
@@ -226,7 +226,7 @@ def mounts_hold_the_text(service, config):
              for m in service.get("mounts", [])]
     asked += [(v.get("at", v.get("data")), v.get("host", ""), "bind", "rbind") for v in service.get("volumes", [])]
     for at, source, kind, options in asked:
-        expect("the mount %r in %r" % (at, written), (at, source, kind, options.removesuffix(",")) in written, True)
+        expect_in("the mount %r in %r" % (at, written), (at, source, kind, options.removesuffix(",")), written)
     devices, linux = service["container"].get("devices", []), config["linux"]
     expect("devices", [d["path"] for d in linux["devices"]], [d.get("at", d["host"]) for d in devices])
     if not service["container"].get("privileged"):
@@ -246,7 +246,7 @@ def container_files_hold_the_text(lab):
         mounts_hold_the_text(service, config)
         for name in asked.get("hosts", {}):
             expect("names in hosts", {line.split(" ", 1)[1] for line in result["hosts"].split("\n")[:-1]} - {name}, set())
-            expect("comments in hosts", "#" in result["hosts"], False)
+            expect_not_in("comments in hosts", "#", result["hosts"])
         search = [domain for domain in network.get("dns_search", []) if domain != "."]
         lines = [["nameserver", str(ipaddress.ip_address(server))] for server in network.get("dns", [])]
         lines += [[key, *words] for key, words in (("search", search), ("options", network.get("dns_options"))) if words]
@@ -279,10 +279,10 @@ def nats_accepts_the_accounts(lab):
     absent = [s for s in users + large if '"_INBOX.%s.>"' % s["service"] not in text]
     expect("some do not fit, and only those with streams", {"streams" in s["messages"] for s in absent}, {True})
     for service in absent:
-        expect("the reason", "no access to the message bus" in lab.peers[0].kith("why", service["service"]), True)
+        expect_in("the reason", "no access to the message bus", lab.peers[0].kith("why", service["service"]))
     for service in (s for s in users if s not in absent):
         for subject in service["messages"].get("publish", []) + service["messages"].get("subscribe", []):
-            expect("the subject %r" % subject, '"%s"' % subject in text, True)
+            expect_in("the subject %r" % subject, '"%s"' % subject, text)
 
 
 def routed(peer, route):

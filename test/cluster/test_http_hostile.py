@@ -198,7 +198,7 @@ def large_bodies_are_cut_off(cluster):
 def who_closes_his_side_has_his_answers(cluster):
     """Clients that send what they ask, and then close their side: all is answered, and the connection ends at once."""
     peer = cluster.peers[0]
-    for path in ("/metrics", "/api/v1/members", "/api/v1/info", HEALTH, HEALTH + "?index=1&wait=20s"):
+    for path in ("/metrics", "/api/v1/members", "/api/v1/info", HEALTH, HEALTH + "?index=1&wait=10m"):
         for count in (1, 3):
             with connected(peer) as client:
                 get(peer, HEALTH)  # it is accepted
@@ -206,13 +206,11 @@ def who_closes_his_side_has_his_answers(cluster):
                 client.sendall(count * (b"GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n" % path.encode()))
                 client.shutdown(socket.SHUT_WR)
                 peer.signal(signal.SIGCONT)
-                begun, answers = time.monotonic(), b""
-                for part in iter(lambda: client.recv(65536), b""):
-                    answers += part
-                took = time.monotonic() - begun
+                try:  # the socket's timeout is shorter than IDLE_S, after which the daemon would close it anyway
+                    answers = b"".join(iter(lambda: client.recv(65536), b""))
+                except TimeoutError as e:
+                    raise Failed("%s: the connection stays open" % path) from e
             expect(path, answers.count(b"HTTP/1.1 200 "), count)
-            if took > SERVED_S:
-                raise Failed("%s: its end came after %.1f s" % (path, took))
 
 
 def who_takes_no_answer_holds_up_nobody(cluster):

@@ -121,7 +121,7 @@ def undisturbed(lab):
         yield
         lab.wait_alive(60)
         lab.wait_healthy(60)
-        time.sleep(2)  # what would be moved is moved by then
+        lab.let_react(2)  # what would be moved is moved by then
     for lock in locks:
         lock.finish()
     expect("what runs", running(lab.peers), before)
@@ -167,7 +167,7 @@ def who_does_not_come_back_is_dead(lab):
     peer.signal(signal.SIGTERM)
     peer.wait_end(30)
     wait("it to be considered dead", lambda: state_of(other, peer.name) == "dead", 30)
-    time.sleep(2)
+    lab.let_react(2)
     for service in SERVICES:
         found = {e["instance"] for e in other.ask("endpoints", service)}
         expect("what answers of " + service, found, {i for i, what in before.items() if what[0] == service})

@@ -8,7 +8,7 @@ import time
 import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import Cluster, expect, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, story, wait  # noqa: E402
 from web import get, url  # noqa: E402
 
 SERVICE = """
@@ -142,7 +142,7 @@ def by_hand():
         peer.kith("rollback", "web", "--wait", "--timeout", "120s", timeout=130)
         for i in peer.ask("instances", "web"):
             with open("/proc/%d/environ" % i["pid"], "rb") as f:
-                expect("the version before", b"VERSION=one" in f.read(), True)
+                expect_in("the version before", b"VERSION=one", f.read())
         peer.kith("scale", "web", "3", "--wait", "--timeout", "120s", timeout=130)
         expect("scaled", len(healthy_pids(peer)), 3)
         peer.kith("stop", "web", "--wait", "--timeout", "120s", timeout=130)

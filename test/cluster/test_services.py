@@ -8,7 +8,7 @@ import sys
 import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import Cluster, Failed, expect, story, wait  # noqa: E402
+from cluster import Cluster, Failed, expect, expect_error, story, wait  # noqa: E402
 
 CHAIN = """
 service: store
@@ -209,6 +209,7 @@ def checked_at_once():
         refused(here, "plain has no check", "plain")
         refused(there, "plain has no check", "plain")
         refused(here, "there is no service nothing", "nothing")
+        expect_error(here, "not_found", "check", "nothing")
         here.kith("register", "db", "127.0.0.1:5432")
         refused(here, "db is registered", "db")
         gone = next(i for i in here.ask("instances", "well") if i["node"] == id_of(there))

@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import ROOT, Failed, expect, finish, story, wait  # noqa: E402
+from cluster import ROOT, Failed, expect, expect_in, finish, story, wait  # noqa: E402
 from hosts import Namespaces  # noqa: E402
 
 BUILD = os.path.abspath(os.environ.get("KITH_BUILD", os.path.join(ROOT, "build")))
@@ -99,13 +99,13 @@ def where_the_manual_says(hosts):
 
 def typed_again(hosts):
     """Typed once more it says the line again, and takes nothing away"""
-    expect("the line", "kith setup " in hosts[0].kith("setup"), True)
+    expect_in("the line", "kith setup ", hosts[0].kith("setup"))
     done = hosts[1].run(os.path.join(BUILD, "kith"), "setup", "nonsense")
     expect("status", done.returncode, 1)
-    expect("reason", "this host is set up" in done.stderr, True)
+    expect_in("reason", "this host is set up", done.stderr)
     expect("members", alive(hosts[1]), ["host1", "host2", "host3"])
     hosts[1].kill_daemon()
-    expect("a daemon that has ended", "host2 is a member" in hosts[1].kith("setup"), True)
+    expect_in("a daemon that has ended", "host2 is a member", hosts[1].kith("setup"))
     wait("all to know it", lambda: alive(hosts[0]) == ["host1", "host2", "host3"], 30)
 
 

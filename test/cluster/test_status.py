@@ -10,7 +10,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, finish, on, story, wait  # noqa: E402
 from web import get  # noqa: E402
 
 NET = loopback_net()
@@ -109,7 +109,7 @@ def the_doctor_checks_a_new_host(cluster):
         said = doctor(cluster, config)["ports"]
     expect(said, ("5485" in said, "5484" in said), (True, False))
     said = doctor(cluster, "data: /dev/null/kith\nbind: %s.9\n" % NET)["disk"]
-    expect(said, "Not a directory" in said, True)
+    expect_in(said, "Not a directory", said)
 
 
 def a_restarting_host_is_not_called_dead(cluster):

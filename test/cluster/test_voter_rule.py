@@ -11,7 +11,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import Cluster, Failed, Peer, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, Peer, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
 from web import curl, url  # noqa: E402
 
 VOTES_WITHIN_S = 5
@@ -75,7 +75,7 @@ def a_founder_waits_for_all_seeds(lab):
     first.kill()
     boot(first)
     wait("the error names the missing seed", lambda: f"waits for its seeds tcp://{third.addr}:" in cas(first), 30)
-    expect("the other host waits too", "no voter set yet" in cas(second), True)
+    expect_in("the other host waits too", "no voter set yet", cas(second))
     boot(third)
     wait_votes(lab.peers, 3, 3)
     wait_decides(*lab.peers)
@@ -101,7 +101,7 @@ def a_wiped_founder_does_not_decide_alone(lab):
     first.kill_host()
     shutil.rmtree(first.data)
     boot(first)
-    expect("a conditional write is refused", "started empty" in cas(first), True)
+    expect_in("a conditional write is refused", "started empty", cas(first))
     boot(*others)
     wait("its old self is forgotten", lambda: others[0].kith("forget", first.name), 60)
     wait_votes(lab.peers, 3, 3)

@@ -197,6 +197,40 @@ class Skips(unittest.TestCase):
         skips.parse(pathlib.Path(testplan.ROOT, skips.ALLOWED).read_text())
 
 
+class Assertions(unittest.TestCase):
+    def test_a_failure_ends_only_the_steps_on_the_same_fixture(self):
+        def fail(_):
+            raise cluster.Failed("planted")
+
+        def mark(fixture):
+            fixture.append("ran")
+
+        for independent in (False, True):
+            first, second = [], []
+            with contextlib.redirect_stdout(io.StringIO()):
+                status = cluster.story(*cluster.on(first, fail, mark), *cluster.on(second, mark), independent=independent)
+            self.assertEqual((status, first, second), (1, ["ran"] * independent, ["ran"]))
+
+    def test_eventually_needs_all_hosts_and_shows_the_last_value(self):
+        with cluster.Cluster(2, secure=False) as lab:
+            values = iter([1, 0, 0, 1, 1, 1])
+            cluster.eventually("one", lab.peers, lambda _: next(values), 1)
+            self.assertEqual(list(values), [])
+            self.assertRaisesRegex(cluster.Failed, "{'h2': 2}, not 1", cluster.eventually, "one", lab.peers, lambda p: p.number, 1, 0)
+
+    def test_containment_shows_both_values(self):
+        self.assertRaisesRegex(cluster.Failed, "'a' is not in 'bc'", cluster.expect_in, "text", "a", "bc")
+        self.assertRaisesRegex(cluster.Failed, "'b' is in 'bc'", cluster.expect_not_in, "text", "b", "bc")
+
+    def test_an_error_needs_its_code_and_a_failing_status(self):
+        def peer(status):
+            return mock.Mock(**{"kith.return_value": mock.Mock(returncode=status, stderr='{"error": "text", "code": "usage"}')})
+
+        self.assertEqual(cluster.expect_error(peer(2), "usage"), "text")
+        self.assertRaises(cluster.Failed, cluster.expect_error, peer(2), "timeout")
+        self.assertRaises(cluster.Failed, cluster.expect_error, peer(0), "usage")
+
+
 class Addresses(unittest.TestCase):
     def test_a_network_is_handed_out_once(self):
         with mock.patch("addresses.BYTES", [98, 99]), mock.patch("addresses.ATTEMPTS", 1000):

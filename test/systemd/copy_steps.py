@@ -7,7 +7,7 @@ import os
 import pathlib
 import shutil
 
-from cluster import ROOT, Failed, expect, wait
+from cluster import ROOT, Failed, expect, expect_in, wait
 from copy_lab import copy_time_ms, host_image
 
 PACKAGES = ["python3", "mariadb-server-core", "mariadb-client-core"]
@@ -113,7 +113,7 @@ def check_pools(one):
     await_pass(one)
     for pool in POOLS:
         expect("the file system of " + pool, one.do("findmnt --noheadings --output FSTYPE " + pool), "btrfs")
-        expect("the scrub of " + pool, "no errors found" in one.do("btrfs scrub start -B " + pool, PATIENCE_S), True)
+        expect_in("the scrub of " + pool, "no errors found", one.do("btrfs scrub start -B " + pool, PATIENCE_S))
         one.do("btrfs device stats --check " + pool)
     expect("the kernel's errors", one.run("dmesg | grep -E 'BTRFS (warning|error|critical)'")[1], "")
 

@@ -19,7 +19,7 @@ import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
-from cluster import ROOT, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import ROOT, Failed, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
 from copy_lab import copy_time_ms, isolate_mounts  # noqa: E402
 from debian_hosts import DebianHosts  # noqa: E402
 from networked import socket_in  # noqa: E402
@@ -173,7 +173,7 @@ def the_blog_is_backed_up(blog):
     wait("the installer", lambda: blog.request("/wp-admin/install.php"), PATIENCE_S, 1)
     form = {"weblog_title": "Blog", "user_name": "admin", "admin_password": "test-password", "admin_password2": "test-password",
             "pw_weak": "on", "admin_email": "admin@example.com"}
-    expect("the installation", b"Success!" in blog.request("/wp-admin/install.php?step=2", form), True)
+    expect_in("the installation", b"Success!", blog.request("/wp-admin/install.php?step=2", form))
     blog.request("/wp-login.php", {"log": "admin", "pwd": "test-password"}, status=302)
     blog.publish("before")
     blog.await_everything()

@@ -15,7 +15,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 import images  # noqa: E402
-from cluster import ROOT, Failed, expect, finish, story, wait  # noqa: E402
+from cluster import ROOT, Failed, expect, expect_in, expect_not_in, finish, story, wait  # noqa: E402
 from debian_hosts import DebianHosts  # noqa: E402
 
 THREE = ["root@a", "root@b", "admin@c"]
@@ -83,12 +83,12 @@ def three_hosts(lab):
     (lab.directory / "s.yaml").write_text("service: s\ncount: 3\nrun: {exec: [/bin/sleep, 100000]}\n")
     lab.kith("apply", "--wait", str(lab.directory / "s.yaml"))
     expect("by sudo", json.loads(lab.kith("-a", "ssh://admin@c", "info", "-o", "json"))["name"], "c")
-    expect("without sudo", "may run sudo" in lab.try_kith("-a", "ssh://guest@c", "info").stderr, True)
+    expect_in("without sudo", "may run sudo", lab.try_kith("-a", "ssh://guest@c", "info").stderr)
     for host in lab.hosts[:3]:
         host.do("for p in haproxy runc skopeo umoci nft rsync lego; do command -v $p || exit; done")
         expect("Debian's HAProxy", host.run("systemctl is-active haproxy").stdout, "inactive\n")
         secret = host.do("grep -A1 BEGIN /etc/kith/token | tail -1")[:40]
-        expect("the token in logs", secret in host.do("journalctl --no-pager; cat /var/log/kith-setup.log"), False)
+        expect_not_in("the token in logs", secret, host.do("journalctl --no-pager; cat /var/log/kith-setup.log"))
 
 
 def repeated(lab):
@@ -122,7 +122,7 @@ def installed_package(lab):
     a.do("cat >/root/.ssh/known_hosts", (lab.directory / "known_hosts").read_text())
     a.do("cat >/root/.ssh/config", "".join("Host %s\nHostName %s\n" % (host.name, host.address) for host in lab.hosts))
     shutil.copytree(lab.directory / "home/.config", a.path("/root/.config"), dirs_exist_ok=True)
-    expect("result", ": joined" in a.do("cd /root && kith setup root@d"), True)
+    expect_in("result", ": joined", a.do("cd /root && kith setup root@d"))
     expect("the same build", setup(lab, "root@d"), ["unchanged"])
 
 

@@ -17,7 +17,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 import copy_steps  # noqa: E402
 import stack_steps  # noqa: E402
-from cluster import ROOT, Failed, expect, finish, story, wait  # noqa: E402
+from cluster import ROOT, Failed, expect, expect_in, finish, story, wait  # noqa: E402
 from machine import CACHE, Machine, image  # noqa: E402
 
 SERVICE = "service: sleeper\ncount: 2\nrun: {exec: [/bin/sleep, 100000]}\n"
@@ -59,7 +59,7 @@ def installed_and_set_up(one):
     """apt installs the package, `kith setup` starts the daemon, a service runs"""
     one.do("mkdir -p /packages && tar -C /packages -xf /dev/vdb && apt-get install -y /packages/kith_*.deb", 600)
     expect("daemon before it is set up", one.run("systemctl is-active kithd")[1].strip(), "inactive")
-    expect("a line for the next host", "kith setup " in one.do("kith setup"), True)
+    expect_in("a line for the next host", "kith setup ", one.do("kith setup"))
     one.do("printf '%s' | kith apply --wait -" % SERVICE)
     expect("instances", len(sleepers(one) or []), 2)
     expect("a watchdog", one.do("systemctl show -P WatchdogUSec kithd"), "30s")

@@ -21,7 +21,7 @@ import urllib.request
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
 from drivers.nats import Nats, Refused, is_acknowledgement, monitor_url, server_program, with_program  # noqa: E402
 
 NET = loopback_net()
@@ -383,7 +383,7 @@ def clients_change_their_server(cluster):
     for words, says in ((["call", "slow.echo", "2"], "2\n"), (["call", "many", graph], '"a": 3')):
         with begun(cluster, *words, "--timeout", "90s") as caller:
             os.kill(server_of(cluster, caller.pid), signal.SIGKILL)
-            expect("the result of a pure call", says in caller.communicate(timeout=120)[0], True)
+            expect_in("the result of a pure call", says, caller.communicate(timeout=120)[0])
         whole_again(cluster)
     with begun(cluster, "rule", "test", rule) as trial:
         first = trial.stdout.readline()  # it waits until more is read

@@ -9,7 +9,7 @@ from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, finish, on, story, wait  # noqa: E402
 from drivers.nats import Nats, Refused  # noqa: E402
 from fetch import fetched, for_services  # noqa: E402
 from web import PORT  # noqa: E402
@@ -93,7 +93,7 @@ def allowed(client, act, subject):
     try:
         client.flush()
     except Refused as e:
-        expect("why", "Permissions Violation" in str(e), True)
+        expect_in("why", "Permissions Violation", str(e))
         return False
     return True
 
@@ -109,7 +109,7 @@ def the_verbs_of_kith_have_its_rights(cluster):
     put_role(cluster, RULES, limits={"requests": 3})
     expect("later, and slowed down", ada(cluster, "send", "orders.new", "x", "--after", "1h"), (0, ""))
     put_role(cluster, RULES)
-    expect("a call", "no instance serves it" in ada(cluster, "call", "tools-x.add")[1], True)
+    expect_in("a call", "no instance serves it", ada(cluster, "call", "tools-x.add")[1])
     for words, lacks in (("send orders.cards.new x", "write on topic:orders.cards.new"), ("receive bank", "see on stream:bank"),
                          ("stream", "see on stream:*"), ("queue retry mail", "run on *"), ("call bank.pay", "write on topic:bank.pay")):
         status, said = ada(cluster, *words.split())

@@ -7,7 +7,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, finish, on, story, wait  # noqa: E402
 from drivers.nats import with_program  # noqa: E402
 from fetch import fetched  # noqa: E402
 from proxied import request  # noqa: E402
@@ -51,7 +51,7 @@ def through_calls(cluster):
              % VALUE)
     expect("chained", exact(peer.kith("call", "many", written(cluster, "calls.json", calls))), {"results": {"b": exact(VALUE)}})
     for words in ["t.checked"], ["openapi"]:
-        expect("a number in a schema", "123456789.12" in peer.kith("-o", "json", "functions", *words), True)
+        expect_in("a number in a schema", "123456789.12", peer.kith("-o", "json", "functions", *words))
     expect("as YAML", peer.kith("-o", "yaml", "call", "t.echo", '{"at": 1798271590.081953}'), "at: 1798271590.081953\n")
 
 
@@ -84,7 +84,7 @@ def through_flags(cluster):
     shown = peer.kith("flag", "ls") + peer.kith("flag", "show", "limit")
     expect(shown, " 1798271590.081953" in shown and shown.isascii(), True)
     refusal = peer.kith("flag", "set", "table", r'{"a": "\u0000"}', check=False).stderr
-    expect(refusal, "NUL character" in refusal, True)
+    expect_in(refusal, "NUL character", refusal)
     peer.kith("flag", "set", "limit", "2.5", "users=18446744073709551615")
     wait("the rule", lambda: evaluate("limit", '{"targetingKey": 18446744073709551615}').get("value") == 2.5, 20)
     expect("another user", evaluate("limit", '{"targetingKey": 18446744073709551614}')["value"], exact("1798271590.081953"))

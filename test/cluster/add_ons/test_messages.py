@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, expect, expect_in, finish, on, story, wait  # noqa: E402
 from drivers.nats import Nats, Refused, with_program  # noqa: E402
 from fetch import fetched  # noqa: E402
 from scrape import samples, series  # noqa: E402
@@ -84,7 +84,7 @@ def it_starts_by_itself(cluster):
     try:
         peer.kith("messages")
     except Failed as e:
-        expect("not yet", "it starts once the set of eligible hosts" in str(e), True)
+        expect_in("not yet", "it starts once the set of eligible hosts", str(e))
     wait("the service", lambda: any(s["name"] == "kith-nats" for s in peer.ask("services")), 60)
     text = with_program(peer.kith("service", "kith-nats", "--file"), cluster.folder)
     apply(cluster, text, "--wait", "--timeout", "60s")
@@ -168,7 +168,7 @@ def refused(what, client, act):
     try:
         client.flush()
     except Refused as e:
-        expect("why", "Permissions Violation" in str(e), True)
+        expect_in("why", "Permissions Violation", str(e))
         return
     raise Failed("%s was allowed" % what)
 
@@ -178,7 +178,7 @@ def topics_and_subjects_are_one(cluster):
     first, second, third = cluster.peers
     servers, seed, authority = bus(cluster)
     refused = cluster.kith("messages", "join", "#", addr=first.socket, check=False)
-    expect("everything", "start with a word" in refused.stderr, True)
+    expect_in("everything", "start with a word", refused.stderr)
     heard = os.path.join(cluster.folder, "heard")
     with open(heard, "w", encoding="utf-8") as out:
         listener = subprocess.Popen([cluster.program("kith"), "-a", third.socket, "-o", "json", "subscribe", "news.#"], stdout=out)
@@ -254,7 +254,7 @@ def people_use_a_queue(cluster):
     expect("a mistyped name", (refused.returncode, "there is no queue meil" in refused.stderr), (1, True))
     kith("queue", "retry", "mail")
     expect("it is back", kith("receive", "mail", "--ack", "--count", "1", "--timeout", "30s", timeout=60), "second\n")
-    expect("a stream is read", "1 tea" in kith("receive", "ORDERS"), True)
+    expect_in("a stream is read", "1 tea", kith("receive", "ORDERS"))
     kith("send", "mail", "dies, for the history", timeout=60)
     with Nats(servers[0], seed, authority) as worker:
         worker.publish("$JS.API.CONSUMER.MSG.NEXT.mail.workers", b'{"batch": 9}', worker.inbox + ".work")
@@ -285,7 +285,7 @@ def some_come_first_and_some_later(cluster):
     expect("all of them", sorted(found), ["high"] * 5 + ["late"] + ["low"] * 5)
     expect("the high ones first", places(found, "high") < places(found, "low"), True)
     refused = cluster.kith("send", "nobody", "x", "--after", "1h", addr=peer.socket, check=False)
-    expect("nobody would take it", "no queue or stream accepts nobody" in refused.stderr, True)
+    expect_in("nobody would take it", "no queue or stream accepts nobody", refused.stderr)
     peer.kith("queue", "rm", "jobs")
 
 

@@ -10,7 +10,7 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from backup_lab import Backups  # noqa: E402
-from cluster import expect, finish, on, story, wait  # noqa: E402
+from cluster import expect, expect_in, finish, on, story, wait  # noqa: E402
 from networked import NetworkedCluster  # noqa: E402
 
 # `app` adds a line to one volume and then to the other. `worker` notes in the first how many the second has.
@@ -46,7 +46,7 @@ def volumes_are_captured_at_one_instant(lab):
     lab.files = describe(lab, "shop-app")
     copy = lab.extract("shop-app", re.search(r"snapshot (\w+)", lab.kith("backups", "run", "-p", "shop", "app"))[1])
     rows, uploads = ((copy / part / "log").read_text().count("\n") for part in ("volume-rows", "volume-uploads"))
-    expect("how far the first volume is ahead", rows - uploads in (0, 1), True)
+    expect_in("how far the first volume is ahead", rows - uploads, (0, 1))
     expect("the worker is not ahead", int((copy / "volume-rows/seen").read_text().split()[-1]) <= uploads, True)
     expect("the link", os.readlink(copy / "volume-uploads/link"), "/etc")
     expect("the volumes' backups", {v["backup"] for v in lab.cluster.peers[0].ask("volumes")}, {lab.status("shop-app")["saved"]})

@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from addresses import loopback_net  # noqa: E402
 from backup_lab import Backups, audit, commits  # noqa: E402
-from cluster import Cluster, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
 from fetch import fetched, from_conda  # noqa: E402
 
 NET = loopback_net()
@@ -83,7 +83,7 @@ def writes_through_mmap_are_captured(lab):
     lab.await_state("counter", "ok")
     for _ in range(2):
         copy = lab.extract("counter", back_up(lab, "counter")) / "data"
-        expect("how far the mapped file is ahead", int((copy / "mapped").read_bytes()) - commits(copy) in (0, 1), True)
+        expect_in("how far the mapped file is ahead", int((copy / "mapped").read_bytes()) - commits(copy), (0, 1))
 
 
 def a_pause_is_bounded_and_fails_no_check(lab):

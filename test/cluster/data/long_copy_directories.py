@@ -10,7 +10,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from backup_lab import Backups  # noqa: E402
-from cluster import expect, finish, on, story, wait  # noqa: E402
+from cluster import expect, expect_in, finish, on, story, wait  # noqa: E402
 from copy_lab import CopyCluster  # noqa: E402
 
 COPIES = {"copies": 1, "every": "1s"}
@@ -42,7 +42,7 @@ def a_running_process_gets_copies(cluster):
     found = cluster.await_volume("db/0", "a size", lambda v: v["bytes"] > 1e6)
     expect("its services", found["services"], ["db"])
     cluster.await_protected("db/0")
-    expect("it is in the pool", "/_pool/" in os.path.realpath(directory(cluster.home("db/0"))), True)
+    expect_in("it is in the pool", "/_pool/", os.path.realpath(directory(cluster.home("db/0"))))
 
 
 def other_users_reach_nothing(cluster):
@@ -52,7 +52,7 @@ def other_users_reach_nothing(cluster):
         expect("there are some", paths != [], True)
         for path in paths:
             said = subprocess.run(["ls", path], user=user, capture_output=True, text=True, check=False).stderr
-            expect(said, "Permission denied" in said, True)
+            expect_in(said, "Permission denied", said)
 
 
 def it_stays_one_replica(cluster):
@@ -62,7 +62,7 @@ def it_stays_one_replica(cluster):
                           (["apply", cluster.service_file(cluster.db.process(count=2))], "serves one replica"),
                           (["data", "db", "--remove", cluster.volume("db/0")["id"]], "is using this data")):
         said = cluster.refusal(*words)
-        expect(said, reason in said, True)
+        expect_in(said, reason, said)
 
 
 def a_standby_takes_over(cluster):

@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import long_copy_directories  # noqa: E402
 import test_snapshots  # noqa: E402
-from cluster import Failed, expect, finish, story, wait  # noqa: E402
+from cluster import Failed, expect, expect_in, finish, story, wait  # noqa: E402
 from copy_lab import USER, CopyCluster, DiskHost, sh  # noqa: E402
 
 COPIES = {"copies": 1, "every": "1s"}
@@ -65,7 +65,7 @@ def expect_copy(cluster: CopyCluster) -> str:
     [live] = cluster.home("db").in_pool("*/live-*")
     standby = cluster.named(found["copies"][0]["host"])
     wanted = listing(live)
-    expect("a label", ".label" in wanted, True)
+    expect_in("a label", ".label", wanted)
     copied = wait("a copy that is not deleted while it is read", lambda: read_newest(standby), 60)
     expect("differences", {n: (copied.get(n), wanted.get(n)) for n in {*copied, *wanted} if copied.get(n) != wanted.get(n)}, {})
     return os.path.join(newest_copy(standby), found["id"], "data")

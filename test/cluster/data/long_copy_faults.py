@@ -5,7 +5,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import expect, finish, story, wait  # noqa: E402
+from cluster import expect, expect_in, finish, story, wait  # noqa: E402
 from copy_lab import CopyCluster, sh  # noqa: E402
 
 COPIES = {"copies": 1, "every": "1s"}
@@ -47,7 +47,7 @@ def two_hosts_take_one_command():
         expect_commits(bank, 1)
         second.start()
         cluster.wait_alive(60)
-        expect("promoting beside a live host", "h1" in cluster.refusal("volume", "promote", "db"), True)
+        expect_in("promoting beside a live host", "h1", cluster.refusal("volume", "promote", "db"))
         copied = bank.writers[0].acks[-1][0]
         cluster.await_pass("db")
         first.lose_power()

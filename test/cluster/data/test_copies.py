@@ -8,7 +8,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import expect, finish, on, story  # noqa: E402
+from cluster import expect, expect_in, finish, on, story  # noqa: E402
 from copy_lab import CopyCluster  # noqa: E402
 
 
@@ -21,7 +21,7 @@ def what_copies_would_not_cover_is_refused(cluster):
                          ("partition: owner", {"mounts": [volume], "partition": "owner"})):
         path = cluster.service_file({"service": "wrong", "run": {"image": cluster.image, "exec": ["true"]}, "data": {"copies": 1}, **more})
         said = cluster.refusal("apply", path)
-        expect(said, reason in said, True)
+        expect_in(said, reason, said)
     expect("pools", [peer.name for peer in cluster.peers if os.path.exists(peer.pool + ".img")], [])
 
 
@@ -40,8 +40,8 @@ def a_standby_takes_over(cluster):
     expect("commit %d had been copied, and %d are there" % (copied, bank.writers[1].found), bank.writers[1].found >= copied, True)
     expect("its host", cluster.volume("db")["host"], standby)
     events = cluster.run("events", "-n", "100")
-    expect(events, "failed over from %s with a copy that was" % cluster.former.name in events, True)
-    expect(events, "its volume has failed over" in events, True)
+    expect_in(events, "failed over from %s with a copy that was" % cluster.former.name, events)
+    expect_in(events, "its volume has failed over", events)
 
 
 def the_host_returns(cluster):

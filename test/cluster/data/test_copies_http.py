@@ -7,7 +7,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "../../../scripts/lib"), os.path.join(HERE, "..")]
 sys.path.insert(0, os.path.join(HERE, "../../support/labs"))
 from api_client import owner_token  # noqa: E402
-from cluster import expect, finish, on, story, wait  # noqa: E402
+from cluster import expect, expect_in, finish, on, story, wait  # noqa: E402
 from copy_lab import CopyCluster  # noqa: E402
 from test_api import call  # noqa: E402
 
@@ -57,7 +57,7 @@ def bad_requests_change_nothing(cluster):
                          ("POST", "db/promote")):
         send(cluster, method, path, 403, viewer)
     said = send(cluster, "POST", "db/promote", 409)
-    expect(said, "which is up" in said, True)
+    expect_in(said, "which is up", said)
     expect("snapshots and writers", (list(snapshots(cluster)), len(cluster.db.writers)), ([kept], 2))
 
 
@@ -69,7 +69,7 @@ def a_standby_is_promoted(cluster):
     cluster.wait_alive(60)
     [third] = [peer.name for peer in cluster.running() if peer.name != standby]
     said = send(cluster, "POST", "db/promote?host=" + third, 409)
-    expect(said, "has no copy" in said, True)
+    expect_in(said, "has no copy", said)
     send(cluster, "POST", "db/promote?host=" + standby)
     cluster.db.handover(3)
     expect("its host, and the commits that had been copied", (send(cluster, "GET", "db")["host"], cluster.db.writers[2].found >= copied),

@@ -7,7 +7,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import expect, finish, on, story, wait  # noqa: E402
+from cluster import expect, expect_in, finish, on, story, wait  # noqa: E402
 from copy_lab import CopyCluster  # noqa: E402
 
 
@@ -18,7 +18,7 @@ def the_fallback_is_shown(cluster: CopyCluster) -> None:
     cluster.db.await_writer(1)
     expect("the reasons", cluster.await_protected("db", "manual")["fallback"],
            ["h1: btrfs-progs is not installed", "h2: there is no loop device"])
-    expect("in the table", "h2: there is no loop device" in cluster.run("volumes"), True)
+    expect_in("in the table", "h2: there is no loop device", cluster.run("volumes"))
     expect("images", [peer.name for peer in cluster.peers if os.path.exists(peer.pool + ".img")], [])
 
 

@@ -11,7 +11,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from backup_lab import Backups  # noqa: E402
-from cluster import expect, finish, story, wait  # noqa: E402
+from cluster import expect, expect_in, finish, story, wait  # noqa: E402
 from copy_lab import CopyCluster  # noqa: E402
 
 CHECK = "import sqlite3; assert sqlite3.connect('file:/data/db?mode=ro', uri=True).execute('SELECT n FROM t').fetchone()[0] == 42"
@@ -59,7 +59,7 @@ def good_and_bad_backups(cluster, backups):
     cluster.wait_healthy(120)
     backups.refusal("has not become healthy on the restored data", "restore", "shop-db", "--drill", "--timeout", "12s")
     output = cluster.run("restore", "--drill", "-p", "shop", "db", "--snapshot", good)
-    expect("the result", "drill passed: restored snapshot " + good in output, True)
+    expect_in("the result", "drill passed: restored snapshot " + good, output)
     backups.refusal("there is no repository", "restore", "--drill", "shop-db", "--from", "shop-gone")
     nothing_is_left(cluster)
 
@@ -73,7 +73,7 @@ def interrupted_drills(cluster, _):
             spec = peer.kith("service", drill.stderr.readline().split()[-1], "--file")
             drill.send_signal(number)
         expect("what it shares", [word for word in ("shop_rows", "/written", "backup") if word in spec], [])
-        expect("its network", "none" in spec, True)
+        expect_in("its network", "none", spec)
     nothing_is_left(cluster)
 
 

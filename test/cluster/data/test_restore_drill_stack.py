@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from backup_lab import Backups  # noqa: E402
-from cluster import expect, finish, on, story, wait  # noqa: E402
+from cluster import expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 from networked import NetworkedCluster  # noqa: E402
 
 # The check passes only if the volume has the file that the variable and the secret name.
@@ -55,7 +55,7 @@ def a_backup_without_the_file_fails(lab):
     lab.kith("backups", "run", "shop-web")
     cluster.execute("shop-web", "busybox", "mv", "/rows/other", FILE)
     cluster.wait_healthy(60)
-    expect("the variable in the specification", "open" in lab.kith("service", "shop-web", "--file"), False)
+    expect_not_in("the variable in the specification", "open", lab.kith("service", "shop-web", "--file"))
     with concurrent.futures.ThreadPoolExecutor() as pool:
         drill = pool.submit(lab.refusal, "has not become healthy on the restored data",
                             "restore", "--drill", "shop-web", "--timeout", "15s")
@@ -69,7 +69,7 @@ def a_backup_with_the_file_passes(lab):
     before = lab.instance("shop-web")["pid"]
     lab.kith("backups", "run", "shop-web")
     output = lab.kith("restore", "--drill", "shop-web", "--timeout", "60s")
-    expect(output, "the drill passed" in output, True)
+    expect_in(output, "the drill passed", output)
     expect("the original's process", lab.instance("shop-web")["pid"], before)
     peer = lab.cluster.peers[0]
     wait("the removal", lambda: [item["name"] for item in peer.ask("services") + peer.ask("volumes")] == ["shop-web", "shop_rows"], 60)

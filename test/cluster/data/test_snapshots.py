@@ -6,7 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import expect, finish, on, story, wait  # noqa: E402
+from cluster import expect, expect_in, finish, on, story, wait  # noqa: E402
 from copy_lab import CopyCluster, sh  # noqa: E402
 
 
@@ -40,7 +40,7 @@ def a_rollback_without_a_snapshot_is_refused(cluster):
     newest = wait("two snapshots", lambda: snapshots(cluster, reason="update", state="ready")[1:], 60)[0]
     cluster.run("volume", "snapshot", "db", "--remove", newest["id"])
     said = cluster.refusal("rollback", "db", "--with-data")
-    expect(said, "no snapshot is left" in said, True)
+    expect_in(said, "no snapshot is left", said)
 
 
 def a_rollback_brings_the_data_back(cluster):
@@ -74,7 +74,7 @@ def a_failed_snapshot_is_reported(cluster):
     sh("chattr", "-i", saved)
     wait("the failure", lambda: snapshots(cluster, reason="update", state="failed"), 60)
     said = cluster.refusal("rollback", "db", "--with-data")
-    expect(said, "has failed" in said, True)
+    expect_in(said, "has failed", said)
 
 
 def the_standby_follows_a_rollback(cluster):
@@ -86,7 +86,7 @@ def the_standby_follows_a_rollback(cluster):
     expect("commit %d of %d" % (found, last), found >= last, True)
     expect("available snapshots", snapshots(cluster, state="ready"), [])
     said = cluster.refusal("volume", "restore", "db", snapshots(cluster, state="unavailable")[0]["id"])
-    expect(said, "is unavailable" in said, True)
+    expect_in(said, "is unavailable", said)
 
 
 def snapshots_go_with_their_volume(cluster):
@@ -124,7 +124,7 @@ def a_stack_is_cloned(cluster):
     for name, source, reason in (("staging", "production", "never overwrites"), ("other", "plain", "no snapshots"),
                                  ("production", "production", "clone of itself")):
         said = deploy_stack(cluster, name, "--clone-from", source, check=False)[1].stderr
-        expect(said, reason in said, True)
+        expect_in(said, reason, said)
 
 
 STEPS = (a_rollback_without_a_snapshot_is_refused, a_rollback_brings_the_data_back, a_snapshot_on_request_is_restored,

@@ -8,7 +8,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import expect, finish, on, story, wait  # noqa: E402
+from cluster import eventually, expect, finish, on, story, wait  # noqa: E402
 from ingress_lab import IngressLab, Repeated  # noqa: E402
 from networked import run_in  # noqa: E402
 
@@ -120,7 +120,7 @@ def main():
     with IngressLab() as lab:
         lab.start().wait_alive(60)
         lab.apply(lab.plain_service("shop", "one"))
-        wait("the site", lambda: all(lab.fetch(p.addr, "shop") == "one" for p in lab.peers), 90)
+        eventually("the site", lab.peers, lambda p: lab.fetch(p.addr, "shop"), "one", 90)
         return story(*on(lab, wrong_addresses_are_refused, one_host_holds_it, a_partition_moves_it, a_dead_host_loses_it,
                          a_stopped_daemon_loses_it, it_follows_the_ingress, it_stays_among_the_ingress_hosts, a_hook_routes_it))
 

@@ -6,7 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import expect, finish, story, wait  # noqa: E402
+from cluster import expect, expect_in, finish, story, wait  # noqa: E402
 from ingress_lab import IngressLab, Repeated  # noqa: E402
 from networked import NetworkedCluster  # noqa: E402
 from proxied import debian_haproxy  # noqa: E402
@@ -29,7 +29,7 @@ def a_slow_start_is_awaited():
         address, port = cluster.execute("caller", "sh", "-c", "echo $API").strip().split(":")
         wait("an answer through the mesh", lambda: cluster.get(caller, address, int(port), "/ok") == "ok", 120)
         expect("starts", starts.read_text().count("\n"), 1)
-        expect("the delay is in the log", "HAProxy is slow to start" in pathlib.Path(peer.log).read_text(), True)
+        expect_in("the delay is in the log", "HAProxy is slow to start", pathlib.Path(peer.log).read_text())
 
 
 def first_answers(lab, peer):
@@ -49,7 +49,7 @@ def the_first_request_of_a_host_succeeds():
         wait("the site", lambda: lab.fetch(lab.peers[0].addr, "shop") == "v1", 120)
         for peer in lab.peers[1:]:
             expect("the answers of " + peer.name, first_answers(lab, peer), {"v1"})
-            expect("TLS between hosts", ":5481 ssl " in pathlib.Path(peer.data, "mesh", "haproxy.cfg").read_text(), True)
+            expect_in("TLS between hosts", ":5481 ssl ", pathlib.Path(peer.data, "mesh", "haproxy.cfg").read_text())
 
 
 finish(lambda: story(a_slow_start_is_awaited, the_first_request_of_a_host_succeeds))

@@ -11,7 +11,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from bridged import Bridged, free_path  # noqa: E402
-from cluster import Failed, expect, finish, on, story, wait  # noqa: E402
+from cluster import Failed, expect, expect_in, finish, on, story, wait  # noqa: E402
 
 FOUND_S = 30      # HAProxy starts on four hosts meanwhile
 GONE_S = 5
@@ -111,7 +111,7 @@ def calls_go_through_both_gateways(lab):
     wait("it answers", lambda: curl(lab, lab.web) == (200, back), FOUND_S)
     for _ in range(50):
         expect("and goes on", curl(lab, lab.web), (200, back))
-    expect("what is not exported does not answer", curl(lab, lab.secret)[0] in (0, 502, 503), True)
+    expect_in("what is not exported does not answer", curl(lab, lab.secret)[0], (0, 502, 503))
 
 
 def a_gateway_hands_on_nothing_for_strangers(lab):

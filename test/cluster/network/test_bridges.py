@@ -9,7 +9,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, Failed, expect, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, expect, expect_in, on, story, wait  # noqa: E402
 from web import curl, get, url  # noqa: E402
 
 EU, US = loopback_net(), loopback_net()
@@ -288,7 +288,7 @@ def a_role_takes_some_of_it_away(sides):
     wait("the service is withdrawn", lambda: not addresses(us, "api@eu"), 20)
     expect("can", eu.kith("can", "bridge:us", "read", "key:app/config/x", check=False).stdout,
            "no: bridge:us lacks read on key:app/config/x: the role bridge:us says deny on key:app/config/x\n")
-    expect("why-not", "the role bridge:us lacks see" in eu.kith("why-not", "api@us"), True)
+    expect_in("why-not", "the role bridge:us lacks see", eu.kith("why-not", "api@us"))
     expect("what is held", eu.ask("bridge", "us")[0]["held"], ["api (its role)"])
     eu.kith("role", "rm", "bridge:us")
     wait("it is found again", lambda: addresses(us, "api@eu"), 20)

@@ -12,7 +12,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import Failed, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
 from hosts import Namespaces  # noqa: E402
 from proxied import ProxiedCluster, request  # noqa: E402
 
@@ -163,7 +163,7 @@ def websockets_and_slow_pages(lab):
         for one in sockets:
             one.sendall(b"GET / HTTP/1.1\r\nHost: shop.example\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
                         b"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n")
-            expect("the upgrade", b" 101 " in receive_until(one, b"\r\n\r\n"), True)
+            expect_in("the upgrade", b" 101 ", receive_until(one, b"\r\n\r\n"))
         with concurrent.futures.ThreadPoolExecutor(16) as pool:
             codes = list(pool.map(lambda path: status(lab, peer, path=path), ["/"] * 100 + ["/slow"] * 200 + ["/"] * 50))
         expect("statuses", set(codes), {200})
@@ -187,7 +187,7 @@ def load_shedding_is_shown_and_ends(lab):
     with concurrent.futures.ThreadPoolExecutor(32) as pool:
         wait("a rush that counts as overload", rush, 120)
         pool.shutdown(cancel_futures=True)
-    expect("the event", "sheds-load" in peer.kith("events"), True)
+    expect_in("the event", "sheds-load", peer.kith("events"))
     wait("no limit", lambda: "it is overloaded" not in peer.kith("why", "shedding"), 60)
     expect("afterwards", status(lab, peer, "shedding.example"), 200)
     peer.kith("rm", "shedding")
@@ -243,7 +243,7 @@ def grpc_is_balanced_by_request(lab):
             with channel:
                 call_grpc(grpc, channel, {p.addr for p in lab.peers})
     with open(os.path.join(peer.data, "mesh", "haproxy.cfg"), encoding="utf-8") as file:
-        expect("TLS between hosts", ":5481 ssl " in file.read(), True)
+        expect_in("TLS between hosts", ":5481 ssl ", file.read())
     peer.kith("rm", "calls")
 
 
@@ -278,7 +278,7 @@ def hosts_and_ports_change_at_run_time(lab):
     peer = lab.peers[0]
     for flag, value, reason in (("--hosts", "h9", "no host"), ("--hosts", "all,h1", "combined"), ("--http-port", "443", "different ports"),
                                 ("--trusted-proxies", "10.0.0.0/33", "not an IP address"), ("--http-port", "70000", "1 to 65535")):
-        expect("the refusal of " + value, reason in peer.kith("ingress", "set", flag, value, check=False).stderr, True)
+        expect_in("the refusal of " + value, reason, peer.kith("ingress", "set", flag, value, check=False).stderr)
     peer.kith("ingress", "set", "--hosts", "h1,role=back", "--http-port", "8080")
     expect("selected", sorted(peer.ask("ingress")["selected"]), ["h1", "h3"])
     await_statuses(lab, [200, 0, 200], port=8080)

@@ -18,7 +18,7 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
-from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 
 ROUNDS = int(os.environ.get("KITH_ROUNDS", "5"))
@@ -312,7 +312,7 @@ def reached_at_its_own_address(lab):
     with open("/proc/%d/environ" % shop["pid"], encoding="utf-8") as file:
         expect("${mesh.web}", [v for v in file.read().split("\0") if v.startswith("WEB=")], ["WEB=%s:%d" % at])
     said = wait("its first request", lambda: lab.peers[0].kith("logs", "shop"), 20)
-    expect("its first request is refused", "000" in said, False)
+    expect_not_in("its first request is refused", "000", said)
 
 
 def answers(lab, service):
@@ -443,13 +443,11 @@ def outlives_the_daemon(lab):
 
 
 def starts_again_at_once(lab):
-    """HAProxy is killed, as the kernel does when memory is short, and is back before anybody waits for seconds"""
+    """HAProxy is killed, as the kernel does when memory is short, and is restarted. `scripts/bench mesh` limits the time"""
     at = lab.at("web")
-    killed, before = lab.haproxies()[-1], time.monotonic()
+    killed = lab.haproxies()[-1]
     os.kill(killed, signal.SIGKILL)
     wait("another one runs", lambda: killed not in lab.haproxies() and get(at)[0] == 200, 20)
-    if time.monotonic() - before > 4:
-        raise Failed("nobody was reached for %.1f s" % (time.monotonic() - before))
 
 
 def new_services_and_programs(lab):
@@ -595,7 +593,7 @@ def a_bad_trial_is_withdrawn(lab):
     lab.apply(web(lab, "shown", "traffic: {shown-v2: 20 %}") + web(lab, "shown-v2", ""))
     at = wait("it answers", functools.partial(answers, lab, "shown"), 30)
     wait("both versions answer", lambda: len(who(at)) == 2, 30)
-    expect("kith why names it", "the canary shown-v2 gets 20 % of" in lab.peers[0].kith("why", "shown"), True)
+    expect_in("kith why names it", "the canary shown-v2 gets 20 % of", lab.peers[0].kith("why", "shown"))
     new = lab.peers[0].ask("instances", "shown-v2")[0]["id"]
     lab.mark("bad-" + new, True)
     began, statuses = time.monotonic(), collections.Counter()

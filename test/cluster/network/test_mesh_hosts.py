@@ -9,7 +9,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
-from cluster import Cluster, Failed, Peer, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, Peer, eventually, expect, expect_not_in, finish, on, story, wait  # noqa: E402
 from fetch import fetched  # noqa: E402
 from hosts import Namespaces  # noqa: E402
 
@@ -238,7 +238,7 @@ def strangers_are_refused(lab):
     """Nobody comes in without a certificate of a member."""
     said = lab.run(lab.peers[0], "openssl", "s_client", "-connect", "%s:%d" % (lab.peers[1].addr, TLS_PORT), "-servername",
                    "x.y", text="GET / HTTP/1.0\r\n\r\n")
-    expect("an answer", "200 OK" in said, False)
+    expect_not_in("an answer", "200 OK", said)
     wait("a word of it", lambda: "mesh: %s is refused: " % lab.peers[0].addr in log(lab.peers[1]), 20)
 
 
@@ -249,7 +249,7 @@ def the_outside_comes_in(lab):
     wait("an answer", lambda: status(lab, front, "-H", "Host: shop.example", entry + "/api/x") == "200", 30)
     expect("another path", status(lab, front, "-H", "Host: shop.example", entry + "/apis"), "404")
     expect("another name", status(lab, front, "-H", "Host: other.example", entry + "/api"), "404")
-    expect("the flag turns the default off", [peer.ask("ingress")["hosts"] for peer in lab.peers], [["none"]] * HOSTS)
+    eventually("the flag turns the default off", lab.peers, lambda peer: peer.ask("ingress")["hosts"], ["none"])
     expect("another host", status(lab, front, "http://%s/" % lab.peers[1].addr), "000")
 
 

@@ -18,7 +18,7 @@ import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
-from cluster import ROOT, Failed, expect, finish, on, story, wait  # noqa: E402
+from cluster import ROOT, Failed, expect, expect_in, finish, on, story, wait  # noqa: E402
 from foreign import Foreign, program  # noqa: E402
 from test_mesh import Load, get  # noqa: E402
 
@@ -122,11 +122,11 @@ def who_may_gets_through(pair):
 def others_are_refused_and_named(pair):
     """No certificate, a service that may not call, a host that is no member, a name that the server has not."""
     # With TLS 1.3 the caller may have sent its request before it hears that its certificate will not do.
-    expect("no certificate", call("nameless")[0] in (502, 503), True)
+    expect_in("no certificate", call("nameless")[0], (502, 503))
     wait("a word of it", lambda: "peer did not return a certificate" in log(pair), 10)
     expect("a service that may not", call("uninvited")[0], 403)
     wait("its name", lambda: re.search(r"403 0{25}1/spy>api", log(pair)), 10)
-    expect("a host that is no member", call("stranger")[0] in (502, 503), True)
+    expect_in("a host that is no member", call("stranger")[0], (502, 503))
     wait("a word of it", lambda: "certificate verify failed" in log(pair), 10)
     expect("another name", call("elsewhere")[0], 503)
 

@@ -14,7 +14,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import Failed, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
 from networked import NetworkedCluster, run_in, socket_in  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402
 
@@ -354,7 +354,7 @@ def daemons_restart_under_traffic(cluster):
 
     def names_stay():
         with open("/proc/%d/root/etc/hosts" % one(cluster, "web")["pid"], encoding="utf-8") as hosts:
-            expect("/etc/hosts has db while kithd is down", "%s db\n" % db in hosts.read(), True)
+            expect_in("/etc/hosts has db while kithd is down", "%s db\n" % db, hosts.read())
 
     with traffic(cluster):
         for peer, number in zip(cluster.peers, (signal.SIGKILL, signal.SIGKILL, signal.SIGTERM)):

@@ -11,7 +11,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
-from cluster import Failed, Skipped, expect, finish, story, wait  # noqa: E402
+from cluster import Failed, Skipped, expect, expect_in, expect_not_in, finish, story, wait  # noqa: E402
 from networked import NetworkedCluster, inside, run_in, socket_in  # noqa: E402
 
 WEB = 'service: web\nrun: {image: "%s"}\nenv: {WHO: web}\nstop: {grace: 100ms}\nnetwork: {publish: ["8080:80"]}\n'
@@ -104,7 +104,7 @@ def colliding_range():
             wait("an address in " + prefix,
                  lambda prefix=prefix: [i for i in cluster.instances("web") if i["addr"].startswith(prefix)], 120)
             serves(cluster, peer)
-        expect("rules of the earlier range", "10.200." in run_in(cluster.host(peer), "ip", "rule"), False)
+        expect_not_in("rules of the earlier range", "10.200.", run_in(cluster.host(peer), "ip", "rule"))
 
 
 def range_used_up():
@@ -208,7 +208,7 @@ def limited(cluster):
     expect("`kith exec` in the limited token's service reaches it", reaches(cluster, "team-plain", "web"), False)
     wait("the limited token's program to time out",
          lambda: [i for i in first.ask("instances", "team-job") if i["state"] in ("failed", "stopped")], 60)
-    expect("what it got", "ok" in first.kith("logs", "team-job").split(), False)
+    expect_not_in("what it got", "ok", first.kith("logs", "team-job").split())
     # By way of a redirect, which no check of the URL sees. The sum is wrong, and a refusal would tell the right one.
     redirect = "while :; do printf 'HTTP/1.0 302 x\\r\\nLocation: %s\\r\\n\\r\\n' | /bin/busybox nc -l -p 8099; done" % target
     cluster.apply(json.dumps({"service": "redirect", "count": "every", "run": {"exec": ["/bin/sh", "-c", redirect]}}))
@@ -216,13 +216,13 @@ def limited(cluster):
     expect("a service with that artifact", apply(artifact % ("team-fetch", "0" * 64)).stderr, "")
     cluster.apply(artifact % ("trusted-fetch", "1" * 64))  # with the same sum it would wait for the other download
     wait("an admin's service to get the page", lambda: "its checksum is" in first.kith("why", "trusted-fetch"), 60)
-    expect("the limited token's service gets it", "its checksum is" in first.kith("why", "team-fetch"), False)
+    expect_not_in("the limited token's service gets it", "its checksum is", first.kith("why", "team-fetch"))
     image = "localhost/box@sha256:" + "0" * 64  # pinned, so that no registry is asked
     container = "service: team-box\nrun: {image: '" + image + "'}\nnetwork: %s\n"
     for network, lacks in (("private", "<owner>"), ("{networks: {default: {external: true}}}", "<owner>"),
                            ("{service: web}\nplace: {with: [web]}", "web")):
-        expect("the refusal of " + network, "run on service:" + lacks in apply(container % network).stderr, True)
-    expect("a network without an owner", "run on node:*" in apply(container % "{networks: {edge: {external: true}}}").stderr, True)
+        expect_in("the refusal of " + network, "run on service:" + lacks, apply(container % network).stderr)
+    expect_in("a network without an owner", "run on node:*", apply(container % "{networks: {edge: {external: true}}}").stderr)
     expect("a network of its own", apply(container % "{networks: [team]}\ncount: 0").stderr, "")
 
 
@@ -353,7 +353,7 @@ def a_host_leaves():
         peer.signal(signal.SIGINT)
         peer.wait_end(90)
         expect("its tables", run_in(cluster.host(peer), "nft", "list", "tables"), "")
-        expect("its links", "kith" in run_in(cluster.host(peer), "ip", "-br", "link"), False)
+        expect_not_in("its links", "kith", run_in(cluster.host(peer), "ip", "-br", "link"))
         serves(cluster, cluster.peers[0])
 
 

@@ -6,7 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import Cluster, Failed, expect, finish, story, wait  # noqa: E402
+from cluster import Cluster, Failed, expect, expect_not_in, finish, story, wait  # noqa: E402
 from drivers.browser import Browser, eventually  # noqa: E402
 from test_dashboard import SHOP, apply, open_signed_in, service, token, ui, well  # noqa: E402
 from web import get  # noqa: E402
@@ -47,7 +47,7 @@ def a_revoked_token_ends_the_session(cluster, b):
     b.sees("Sign out")
     peer.kith("token", "revoke", "dash")
     b.sees("Your session has ended")
-    expect("offers to sign out", "Sign out" in b.text(), False)
+    expect_not_in("offers to sign out", "Sign out", b.text())
     b.problems()  # the browser tells of each refusal
 
 
@@ -123,7 +123,7 @@ def a_job_shows_its_runs(cluster, b):
     eventually("its row says how the run ended", lambda: all(
         word in b.run("return [...document.querySelectorAll('tr.row')].map((e) => e.innerText)"
                       ".find((text) => text.startsWith('backup')) || ''") for word in ("failed", "ran ")))
-    expect("a job's row counts no instances", "0 of 0" in b.run("return document.body.innerText"), False)
+    expect_not_in("a job's row counts no instances", "0 of 0", b.run("return document.body.innerText"))
     b.click("link", "Overview")
     b.sees("backup: its last run failed")
     peer.kith("rm", "backup")
@@ -205,7 +205,7 @@ def services_show_what_applications_say(cluster, b):
     open_signed_in(b, peer)
     b.open(ui(peer, "services"))
     b.sees("Changed")
-    expect("a column without figures", "Requests" in b.text(), False)
+    expect_not_in("a column without figures", "Requests", b.text())
     told = {"service": "web", "requests": 500, "errors": 50, "p50_us": 4000, "p95_us": 21000, "p99_us": 90000}
 
     def tell():

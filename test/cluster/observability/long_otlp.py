@@ -8,7 +8,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 from drivers.otlp_receiver import Receiver  # noqa: E402
 from scrape import samples, series  # noqa: E402
 
@@ -134,13 +134,13 @@ def tls_and_a_secret_header(cluster, _):
         await_state(cluster, "ok")
         expect("paths and headers", {(r["path"], r["headers"]["authorization"]) for r in receiver.requests()},
                {("/otlp/metrics", "Bearer old")})
-        expect("the secret is in use", "telemetry header" in peer.kith("secret", "rm", "otlp", check=False).stderr, True)
+        expect_in("the secret is in use", "telemetry header", peer.kith("secret", "rm", "otlp", check=False).stderr)
         peer.kith("secret", "set", "otlp", write(cluster, "token", "Bearer " + TOKEN))
         wait("the new value", lambda: {r["headers"]["authorization"] for r in receiver.requests()[-4:]} == {"Bearer " + TOKEN}, 60)
         receiver.respond(status=401, message="%s is not valid" % TOKEN)
         await_state(cluster, "failing", "status 401")
         with open(peer.log, encoding="utf-8") as log:
-            expect("the secret is shown", TOKEN in log.read() + peer.kith("telemetry") + peer.kith("-o", "json", "telemetry"), False)
+            expect_not_in("the secret is shown", TOKEN, log.read() + peer.kith("telemetry") + peer.kith("-o", "json", "telemetry"))
 
 
 def main():

@@ -6,7 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import ROOT, Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import ROOT, Cluster, expect, expect_in, finish, on, story, wait  # noqa: E402
 from drivers.prometheus import Prometheus  # noqa: E402
 from scrape import check_with_promtool, metrics_text  # noqa: E402
 
@@ -71,7 +71,7 @@ def the_dashboard_shows_the_services(cluster):
                    for p in panels}
         for title, service in [("Healthy instances", "web"), ("Missing instances", "checkout"), ("CPU by service", "web"),
                                ("Memory by service", "web"), ("Restarts", "web"), ("Failed jobs", "report")]:
-            expect("%s shows %s" % (title, service), service in {r["metric"].get("service") for r in results[title]}, True)
+            expect_in("%s shows %s" % (title, service), service, {r["metric"].get("service") for r in results[title]})
         return True
 
     wait("data in the panels", have_data, 30, 0.5)  # a scrape that times out hides the series of its host until the next one

@@ -16,7 +16,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import Cluster, Failed, Skipped, expect, finish, story, wait  # noqa: E402
+from cluster import Cluster, Failed, Skipped, expect, expect_not_in, finish, story, wait  # noqa: E402
 from drivers.browser import WIDTHS, Browser, axe, eventually  # noqa: E402
 from web import get, url  # noqa: E402
 
@@ -612,7 +612,7 @@ def a_holder_is_shown_what_he_may_see_and_do(cluster, b):
     b.open("about:blank")
     b.open(ui(peer, "#token=" + peer.kith("token", "create", "ada", "--role", "front").strip()))
     b.sees("ada")
-    expect("the cache has the administrator's services", "store" in cached_services(b), False)
+    expect_not_in("the cache has the administrator's services", "store", cached_services(b))
     for page, word, changes in (("services", "web", None), ("services/web", "Instances", True), ("services/api", "Instances", False)):
         b.open(ui(peer, page))
         b.sees(word)
@@ -629,7 +629,7 @@ def a_holder_is_shown_what_he_may_see_and_do(cluster, b):
     b.sees("Your roles let you see no host.")
     b.open(ui(peer, "keys"))
     b.sees("ada")
-    expect("a button that he has no use for", ("button", "New key") in b.tree(), False)
+    expect_not_in("a button that he has no use for", ("button", "New key"), b.tree())
     peer.kith("token", "revoke", "ada")
     b.open(ui(peer))
     b.sees("Sign in")

@@ -8,7 +8,7 @@ import urllib.error
 import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
-from cluster import Cluster, Failed, expect, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, expect, expect_in, on, story, wait  # noqa: E402
 from web import PORT, curl, get, url  # noqa: E402
 
 SERVICE = """service: web
@@ -200,7 +200,7 @@ def what_comes_is_said(cluster):
     tested = json.loads(first.kith("-o", "json", "scale", "backtest", "web", "--since", "10m"))
     expect("with nothing to do", [(one["policy"], one["short_minutes"]) for one in tested], [("scale", 0), ("count", 0)])
     (web,) = json.loads(first.kith("-o", "json", "advise", "web"))
-    expect("a file without any", "nothing to change" in first.kith("advise", "web", "--file", check=False).stderr, True)
+    expect_in("a file without any", "nothing to change", first.kith("advise", "web", "--file", check=False).stderr)
     expect("advice after a minute", (web["service"], web["cpu_millis_advised"], web["course"]), ("web", None, "new"))
     lines = first.kith("forecast", "host/cpu").splitlines()
     expect("titles", (lines[0], lines[1].split()[0]), ("host/cpu", "IN"))

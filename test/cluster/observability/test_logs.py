@@ -12,7 +12,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 import web  # noqa: E402
-from cluster import Cluster, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
 
 
 def describe(cluster, name, script, **keys):
@@ -130,7 +130,7 @@ def the_retention_is_kept_and_the_gap_is_named(cluster):
     gap, *lines = records(peer, instance["id"], "--all")
     expect("the gap and the rest", (gap["gap"], gap["bytes"] + 100 * len(lines), len(lines) > 450), ("expired", 4000000, True))
     done = peer.kith("logs", instance["id"], "--all", check=False)
-    expect("the warning", "%d bytes of output are missing" % gap["bytes"] in done.stderr, True)
+    expect_in("the warning", "%d bytes of output are missing" % gap["bytes"], done.stderr)
     peer.kith("rm", "chatty", "--wait")
 
 

@@ -9,7 +9,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 from scrape import check_with_promtool, metrics_text, samples, series  # noqa: E402
 from web import curl, url  # noqa: E402
 
@@ -124,8 +124,8 @@ def a_missing_receiver_is_reported(cluster):
     wait("both hosts fail", lambda: [(e["host"], e["state"]) for e in second.ask("telemetry")["exports"]] ==
          [("h1", "failing"), ("h2", "failing")], 60)
     expect("a setting that was not given again", second.ask("telemetry")["settings"]["headers"], {"X-Scope-OrgID": "shop"})
-    expect("the reason", "no response from the receiver" in second.kith("telemetry"), True)
-    expect("kith status", "otlp_metrics fails on h1" in second.kith("status", check=False).stdout, True)
+    expect_in("the reason", "no response from the receiver", second.kith("telemetry"))
+    expect_in("kith status", "otlp_metrics fails on h1", second.kith("status", check=False).stdout)
     expect("/metrics", samples(first)[series("kith_telemetry_failing", sink="otlp_metrics")], 1)
     first.kith("telemetry", "off")
     wait("it is off everywhere", lambda: not second.ask("telemetry")["exports"] and not exporters(second), 30)
@@ -164,7 +164,7 @@ def jobs_and_volumes_have_metrics(cluster):
     """A job has its last outcome and its next run."""
     first, second = cluster.peers
     failed = series("kith_job_last_run_failed", service="report")
-    expect("before the first run", failed in samples(first), False)
+    expect_not_in("before the first run", failed, samples(first))
     for job in ("report", "night"):
         first.kith("run", job, check=False)
     first.kith("volume", "create", "uploads")

@@ -12,7 +12,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, Failed, expect, finish, story, wait  # noqa: E402
+from cluster import Cluster, Failed, expect, expect_in, finish, story, wait  # noqa: E402
 from drivers.browser import Browser, eventually  # noqa: E402
 from fetch import from_npm  # noqa: E402
 from test_access import ask, owner, write  # noqa: E402
@@ -91,7 +91,7 @@ def a_client_secret_is_used(cluster, b):
     """`kith login` fails with a wrong secret, and works with the right one. A public client needs none."""
     with issuer(cluster):
         refused = apply_issuer(cluster, "company", client="kith", client_secret_from="sso")
-        expect(refused.stderr, "kith secret set" in refused.stderr, True)
+        expect_in(refused.stderr, "kith secret set", refused.stderr)
         set_secret(cluster, "wrong")
         expect("applied", apply_issuer(cluster, "company", client="kith", client_secret_from="sso").returncode, 0)
         status, output = log_in(cluster, b, "company")
@@ -138,7 +138,7 @@ def the_secret_stays_sealed(cluster, _):
     os.remove(os.path.join(cluster.folder, "secret"))
     found = subprocess.run(["grep", "-rlaD", "skip", "s3cr3t", cluster.folder], capture_output=True, text=True, check=False)
     expect("files with the secret", found.stdout, "")
-    expect("in use", "used by the issuer company" in first.kith("secret", "rm", "sso", check=False).stderr, True)
+    expect_in("in use", "used by the issuer company", first.kith("secret", "rm", "sso", check=False).stderr)
 
 
 def main():

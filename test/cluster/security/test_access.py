@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
-from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 from web import PORT  # noqa: E402
 
 DNS_PORT = 5487
@@ -193,14 +193,14 @@ def wrong_tokens_are_told_apart_at_each_door(cluster):
 
     def changed(at):
         return "kith_" + base64.urlsafe_b64encode(raw[:at] + bytes([raw[at] ^ 1]) + raw[at + 1:]).decode().rstrip("=")
-    expect("one that leads nowhere", "this token is not from" in kith(cluster, peer.addr, "abc", "services")[1], True)
+    expect_in("one that leads nowhere", "this token is not from", kith(cluster, peer.addr, "abc", "services")[1])
     wait("it expires", lambda: "expired" in ask(peer, "GET", "/api/v1/whoami", expired)[2], 30)
     for token, says in ((expired, "expired"), (changed(0), "another cluster"), (changed(len(raw) - 1), "does not know"),
                         (expired[:-9], "damaged")):
         for method, path, body in (("PUT", "/v1/kv/a", "v"), ("POST", "/api/v1/topics/a", "v")):
             status, _, text = ask(peer, method, path, token, body)
             expect(f"{says}, {path}: {text}", (status, says in text), (403, True))
-        expect(says + ", at the dashboard", "Set-Cookie" in ask(peer, "POST", "/ui/session", body=token)[1], False)
+        expect_not_in(says + ", at the dashboard", "Set-Cookie", ask(peer, "POST", "/ui/session", body=token)[1])
         status, said = kith(cluster, peer.socket, token, "services")
         expect(f"{says}, by kith: {said}", (status, says in said), (1, True))
 
@@ -209,7 +209,7 @@ def all_programs_ask_with_the_token(cluster):
     """Those that open their own connection, too: probe by CURVE without a key, and earn, which could read http.token."""
     peer, token = cluster.peers[1], token_of(cluster, "looker", "viewer")
     status, said = kith(cluster, peer.addr, token, "probe", peer.addr, "--timeout", "20s", "-o", "json")
-    expect("probe: " + said, '"h2"' in said, True)
+    expect_in("probe: " + said, '"h2"', said)
     status, said = kith(cluster, peer.socket, token, "earn", "off")
     expect("earn: " + said, (status, "looker" in said and "lacks" in said), (1, True))
 

@@ -18,7 +18,7 @@ import uuid
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, Failed, Skipped, expect, finish, on, story  # noqa: E402
+from cluster import Cluster, Failed, Skipped, expect, expect_in, finish, on, story  # noqa: E402
 from test_access import ask, owner, write  # noqa: E402
 from web import PORT  # noqa: E402
 
@@ -78,7 +78,7 @@ def tokens_live_as_in_consul(cluster):
     expect("bootstrap by anybody", ask(peer, "PUT", "/v1/acl/bootstrap")[0], 403)
     boss = acl(peer, "PUT", "/bootstrap")
     expect("its policy", [p["Name"] for p in boss["Policies"]], ["global-management"])
-    expect("once", "no longer allowed" in acl(peer, "PUT", "/bootstrap", wanted=403), True)
+    expect_in("once", "no longer allowed", acl(peer, "PUT", "/bootstrap", wanted=403))
     rules = 'key_prefix "shop/" { policy = "write" }\nkey "shop/pay" { policy = "read" }'
     policy = acl(peer, "PUT", "/policy", {"Name": "shop", "Rules": rules}, boss["SecretID"])
     secret = str(uuid.uuid4())
@@ -102,11 +102,11 @@ def tokens_live_as_in_consul(cluster):
     acl(peer, "DELETE", "/policy/" + policy["ID"])
     expect("without it", ask(peer, "PUT", "/v1/kv/shop/cart", copy["SecretID"], "v")[0], 403)
     acl(peer, "DELETE", "/token/" + made["AccessorID"])
-    expect("deleted", "ACL not found" in acl(peer, "GET", "/token/self", token=secret, wanted=403), True)
+    expect_in("deleted", "ACL not found", acl(peer, "GET", "/token/self", token=secret, wanted=403))
     for path, body, words in (("/policy", {"Name": "x", "Rules": 'key "a" {\n policy = read }'}, "line 2"),
                               ("/policy", {"Name": "drawn-0"}, "already exists"), ("/policy", {"Name": "a b"}, "letters"),
                               ("/token", {"Policies": [{"Name": "none"}]}, "there is none"), ("/token", {"SecretID": "short"}, "UUID")):
-        expect(f"{body}", words in acl(peer, "PUT", path, body, wanted=400), True)
+        expect_in(f"{body}", words, acl(peer, "PUT", path, body, wanted=400))
 
 
 def coded(data):
@@ -228,7 +228,7 @@ def people_log_in_by_their_issuer(cluster):
         status, text = login(proof)
         expect(f"{words}: {text}", (status, words in text), (403, True))
     peer.kith("issuer", "rm", "company")
-    expect("its tokens end with it", "revoked" in cluster.kith("whoami", "--dir", folder, addr=peer.addr, check=False).stderr, True)
+    expect_in("its tokens end with it", "revoked", cluster.kith("whoami", "--dir", folder, addr=peer.addr, check=False).stderr)
 
 
 def main():

@@ -11,7 +11,7 @@ import time
 from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 from web import PORT  # noqa: E402
 
 TRACE = "4bf92f3577b34da6a3ce929d0e0e4736"
@@ -45,7 +45,7 @@ def verdicts(peer, *words):
 def every_door_has_its_line(cluster):
     """changes and refusals at all doors of two hosts are shown by either, without a value or a token"""
     a, b = cluster.peers
-    expect("what is kept", "size 1GiB, age 90d, without --all" in a.kith("audit", "on", "--ack", "all"), True)
+    expect_in("what is kept", "size 1GiB, age 90d, without --all", a.kith("audit", "on", "--ack", "all"))
     ada = a.kith("token", "create", "ada", "--role", "operator", "--ack", "all").strip()
     bob = a.kith("token", "create", "bob", "--role", "viewer", "--ack", "all").strip()
     wait("HTTP knows the tokens", lambda: ask(b, "GET", "/api/v1/whoami", bob)[0] == 200, 30)
@@ -76,7 +76,7 @@ def every_door_has_its_line(cluster):
     half = 'role: half\nrules: [{may: read, on: access}, {may: see, on: "node:%s"}]\n' % a.name
     a.kith("role", "apply", write(cluster, "role.yaml", half))
     with mock.patch.dict(os.environ, KITH_TOKEN=a.kith("token", "create", "hal", "--role", "half").strip()):
-        expect("who sees one host is told so", "are omitted" in a.kith("audit", "verify", check=False).stderr, True)
+        expect_in("who sees one host is told so", "are omitted", a.kith("audit", "verify", check=False).stderr)
     exported = b.kith("audit", "export")
     expect("what no line may have", [text for text in (VALUE, ada, bob) if text in exported], [])
 
@@ -124,7 +124,7 @@ def what_was_answered_outlives_a_crash(cluster):
 def a_folder_that_was_put_back_is_an_alert(cluster):
     """b's data folder is put back from a copy: a says so unasked, and the lines after the break can be verified"""
     a, b = cluster.peers
-    expect("events after crashes", "audit-broken" in a.kith("events"), False)
+    expect_not_in("events after crashes", "audit-broken", a.kith("events"))
     b.kill()
     shutil.copytree(b.data, b.data + ".copy", ignore=shutil.ignore_patterns("*.sock"))
     held = heads_of(a, b)

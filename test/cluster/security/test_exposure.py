@@ -13,7 +13,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from addresses import loopback_net  # noqa: E402
 from api_client import kith_as, owner_token, request  # noqa: E402
-from cluster import Cluster, Peer, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Peer, Skipped, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 from drivers.nats import monitor_url, server_program  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402
 
@@ -74,9 +74,9 @@ def failures_are_shown_without_output_and_urls(cluster):
             texts["the lookup file"] = file.read()
         expect("what shows a secret at " + peer.name, [what for what, text in texts.items() if PRINTED in text or IN_URL in text], [])
         for what in ("instances", "why ready", "health ready/0", "the lookup file"):
-            expect("%s at %s has the result: %r" % (what, peer.name, texts[what][:2000]), "exit status 1" in texts[what], True)
+            expect_in("%s at %s has the result: %r" % (what, peer.name, texts[what][:2000]), "exit status 1", texts[what])
         for path in ("/api/v1/why/ready", "/api/v1/health?of=ready/0"):
-            expect(path + " has the result without a token", "exit status 1" in request(peer, "GET", path).text, True)
+            expect_in(path + " has the result without a token", "exit status 1", request(peer, "GET", path).text)
     backup = os.path.join(cluster.folder, "backup")
     second.kith("backup", backup)
     with open(backup, errors="replace") as file:
@@ -89,11 +89,11 @@ def a_reader_gets_the_output_at_any_host(cluster):
         for words in (["why", "ready"], ["why", "ready/0"], ["-o", "json", "health", "ready/0"]):
             wait("%s at %s" % (words, peer.name), lambda: "exit status 1: " + PRINTED in kith_as(peer, TOKENS["reader"], *words).stdout, 60)
         wait("by HTTP", lambda: PRINTED in request(peer, "GET", "/api/v1/why/ready", TOKENS["reader"]).text, 60)
-        expect("of another service", PRINTED in kith_as(peer, TOKENS["reader"], "why", "starts").stdout, False)
+        expect_not_in("of another service", PRINTED, kith_as(peer, TOKENS["reader"], "why", "starts").stdout)
         for name in ("starts", "lives"):
             wait("the administrator's why " + name, lambda: PRINTED in peer.kith("why", name), 60)
     with open(cluster.peers[0].log, errors="replace") as log:
-        expect("a registration's output in its host's log", "check script: exit status 1: " + PRINTED in log.read(), True)
+        expect_in("a registration's output in its host's log", "check script: exit status 1: " + PRINTED, log.read())
 
 
 def the_cookie_alone_is_no_session(cluster):
@@ -109,7 +109,7 @@ def the_cookie_alone_is_no_session(cluster):
         expect("cookie, key, another key, both", found, [403, 403, 403, 200])
         expect("the key in the query", request(peer, "GET", path + "?session_key=" + key, headers=cookie).status, 200)
         expect("a stream", request(peer, "GET", "/api/v1/changes?events&session_key=" + key, headers=cookie).status, 200)
-        expect("the key is not shown again", key in request(peer, "GET", "/ui/session", headers=cookie).text, False)
+        expect_not_in("the key is not shown again", key, request(peer, "GET", "/ui/session", headers=cookie).text)
 
 
 class BusHost(Peer):
@@ -143,11 +143,11 @@ def the_monitor_of_the_bus_is_below_a_secret_path(cluster):
     secret = "/" + monitor_url(peer, server).split("/")[-1]
     expect("its pages", [monitor_status(server, path) for path in ("/", "/jsz", "/varz", "/connz", secret + "/jsz")], [404] * 4 + [200])
     for words in (["instances"], ["events"], ["health", "kith-nats/0"], ["service", "kith-nats"], ["check", "kith-nats"]):
-        expect("the path in %s" % words, secret in peer.kith("-o", "json", *words), False)
+        expect_not_in("the path in %s" % words, secret, peer.kith("-o", "json", *words))
     expect("the file's mode", peer.kith("exec", "kith-nats", "--", "stat", "-c", "%a", "monitor.conf").strip(), "600")
     present = peer.kith("service", "kith-nats", "--file")
     former = re.sub(r'.*include "monitor.conf"\n|  monitor.conf:.*\n(    .*\n)*', "", present).replace("/${messages.password}", "")
-    expect("the former file has no path", "monitor" in former, False)
+    expect_not_in("the former file has no path", "monitor", former)
     done = kith_as(peer, None, "apply", "-", text=former)
     expect(done.stdout, done.returncode, 0)
     wait("it is replaced", lambda: peer.kith("service", "kith-nats", "--file") == present, 120)

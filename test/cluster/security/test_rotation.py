@@ -6,7 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, finish, on, story, wait  # noqa: E402
 
 NET = loopback_net()
 SERVICE = "service: sleeper\ncount: every\nrun: {exec: [sleep, '1000']}\n"
@@ -34,7 +34,7 @@ def while_a_host_is_away(cluster):
     first.kith("apply", f.name)
     before = wait("an instance on each host", lambda: len(found := pids(first)) == 3 and found, 60)
     away.kill()
-    expect("what is said", "the cluster has new keys" in says(cluster, "cluster", "rotate", "--timeout", "25s"), True)
+    expect_in("what is said", "the cluster has new keys", says(cluster, "cluster", "rotate", "--timeout", "25s"))
     wait("two hosts to have them", lambda: second.ask("cluster", "keys")["behind"] == [away.name], 60)
     away.start()
     wait("the third, too", lambda: second.ask("cluster", "keys")["behind"] == [], 90)
@@ -47,7 +47,7 @@ def people(cluster):
     """Another person's key works again after `kith key renew`; a copy of the folder from before rotates nothing."""
     own = ("--dir", path(cluster, "person"))
     wait("the refusal", lambda: "kith key renew" in says(cluster, "members", *own), 60)
-    expect("another file", "is not the file" in says(cluster, "key", "renew", path(cluster, "person.token"), *own), True)
+    expect_in("another file", "is not the file", says(cluster, "key", "renew", path(cluster, "person.token"), *own))
     cluster.kith("key", "renew", os.path.join(cluster.operator, "rotations"), *own)
     wait("the renewed key to work", lambda: "h2" in says(cluster, "members", *own), 60)
     done = cluster.peers[0].kith("cluster", "rotate", "--dir", path(cluster, "copy"), check=False)

@@ -16,7 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
 from addresses import loopback_net  # noqa: E402
-from cluster import ROOT, Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
+from cluster import ROOT, Cluster, Failed, expect, expect_in, finish, on, story, wait  # noqa: E402
 
 NET = loopback_net()
 PASSWORD = ("pw-${data}-" + os.urandom(12).hex()).encode()
@@ -90,9 +90,9 @@ def mistakes(cluster):
     peer = cluster.peers[0]
     said = refused(peer, "secret", "set", "password", PASSWORD.decode())
     expect("the value in place of a file", ("not accepted on the command line" in said, PASSWORD.decode() in said), (True, False))
-    expect("no value", "is empty" in refused(peer, "secret", "set", "password"), True)
-    expect("a long one", "the limit is 32 KiB" in refused(peer, "secret", "set", "key", "/dev/zero"), True)
-    expect("a bad name", "lower case letters" in refused(peer, "secret", "set", "DB_PASSWORD"), True)
+    expect_in("no value", "is empty", refused(peer, "secret", "set", "password"))
+    expect_in("a long one", "the limit is 32 KiB", refused(peer, "secret", "set", "key", "/dev/zero"))
+    expect_in("a bad name", "lower case letters", refused(peer, "secret", "set", "DB_PASSWORD"))
 
 
 def processes(cluster):
@@ -191,7 +191,7 @@ def the_end(cluster):
     """A secret cannot be removed while it is used, and its files go with their instances."""
     peer = cluster.peers[0]
     folders = ["/dev/shm/kith-" + i["id"] for i in peer.ask("instances")]
-    expect("one that is used", "is used by" in refused(peer, "secret", "rm", "key"), True)
+    expect_in("one that is used", "is used by", refused(peer, "secret", "rm", "key"))
     for service in peer.ask("services"):
         peer.kith("rm", service["name"])
     wait("their folders to go", lambda: not any(map(os.path.exists, folders)), 60)

@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from addresses import leave_machine_network  # noqa: E402
 from api_client import kith_as, owner_token  # noqa: E402
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, finish, on, story, wait  # noqa: E402
 from drivers.browser import Browser  # noqa: E402
 from web import url  # noqa: E402
 
@@ -128,7 +128,7 @@ def commands_show_escapes(cluster):
     subprocess.run([cluster.program("kith"), "-a", peer.socket, "logs", "runs"], stdout=theirs, timeout=60, check=True)
     shown = os.read(ours, 65536).decode()
     expect_no_controls("kith logs", shown)
-    expect("the log's escapes", "\\u202e" in shown, True)
+    expect_in("the log's escapes", "\\u202e", shown)
 
 
 def compose_commands_show_escapes(cluster):

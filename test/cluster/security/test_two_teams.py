@@ -21,7 +21,7 @@ import compose_keys  # noqa: E402
 import images  # noqa: E402
 import pushed_images  # noqa: E402
 import service_keys  # noqa: E402
-from cluster import ROOT, Cluster, expect, finish, story, wait  # noqa: E402
+from cluster import ROOT, Cluster, expect, expect_in, finish, story, wait  # noqa: E402
 from networked import NetworkedCluster, inside  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402
 from teams import INGRESS, NAMES_OF_B, PEEK, QUICK, Teams  # noqa: E402
@@ -118,7 +118,7 @@ def other_keys_are_harmless(teams):
 
 
 def peeks(teams, service, more=""):
-    expect("the end of the attempt in " + service, "peeked" in teams.must("a", "exec", service, "--", "sh", "-c", more + PEEK), True)
+    expect_in("the end of the attempt in " + service, "peeked", teams.must("a", "exec", service, "--", "sh", "-c", more + PEEK))
 
 
 def containers_read_nothing(teams):

@@ -12,7 +12,7 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "../../../scripts/lib"), os.path.join(HERE, "two_teams")]
 sys.path.insert(0, os.path.join(HERE, "../../support/labs"))
-from cluster import Skipped, expect, finish, story, wait  # noqa: E402
+from cluster import Skipped, expect, expect_in, finish, story, wait  # noqa: E402
 from networked import NetworkedCluster, run_in  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402
 from teams import INGRESS, serve  # noqa: E402
@@ -68,7 +68,7 @@ def stored_services_keep_working():
         cluster.wait_alive(60)
         cluster.wait_healthy(120)
         expect("the processes", pids(), before)
-        expect("the loser is named", "shop.example belongs to another service" in kith("b", "why", "b-shop"), True)
+        expect_in("the loser is named", "shop.example belongs to another service", kith("b", "why", "b-shop"))
         wait("the alerts", lambda: sharing() == ["a-copy", "a-worker", "b-shop"], 120)
         apply("b", SHOP)
         apply("a", COPY)
@@ -76,7 +76,7 @@ def stored_services_keep_working():
         kith("a", "scale", "a-worker", "2", "--wait", "--timeout", "90s")
         kith("a", "restart", "a-worker")
         answers("PAGE-OF-A")
-        expect("the refusal", "priority" in apply("a", {**WORKER, "place": {}}, status=1), True)
+        expect_in("the refusal", "priority", apply("a", {**WORKER, "place": {}}, status=1))
         apply("a", {**WORKER, "place": {}, "priority": 0})
         kith("a", "rm", "a-copy")
         answers("PAGE-OF-B")

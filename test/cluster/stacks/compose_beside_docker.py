@@ -24,7 +24,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
-from cluster import Failed, Skipped, expect, finish, story, wait  # noqa: E402
+from cluster import Failed, Skipped, expect, expect_in, finish, story, wait  # noqa: E402
 from drivers.docker_engine import DockerEngine  # noqa: E402
 from fetch import fetched  # noqa: E402
 from networked import NetworkedCluster, inside, run_in, socket_in  # noqa: E402
@@ -378,7 +378,7 @@ def refused(sides, name):
     try:
         kith.up()
     except Failed as e:
-        expect("%r in %s" % (REFUSED[name], e), REFUSED[name] in str(e), True)
+        expect_in("%r in %s" % (REFUSED[name], e), REFUSED[name], str(e))
         expect("stacks after the refusal", json.loads(kith.kith("stacks", "-o", "json")), [])
         return
     raise Failed(name + " was deployed")

@@ -16,7 +16,7 @@ import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import Failed, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
 from networked import NetworkedCluster, socket_in  # noqa: E402
 
 BLOGS = {"blog": 8080, "blog-staging": 9080}
@@ -256,7 +256,7 @@ def install_blogs(cluster):
         wait("the installer of " + stack, lambda p=port: request(cluster, peer, p, "/wp-admin/install.php"), PATIENCE, 1)
         form = {"weblog_title": stack, "user_name": "admin", "admin_password": "test-password", "admin_password2": "test-password",
                 "pw_weak": "on", "admin_email": "admin@example.com"}
-        expect("the installation of " + stack, "Success!" in request(cluster, peer, port, "/wp-admin/install.php?step=2", form, 120), True)
+        expect_in("the installation of " + stack, "Success!", request(cluster, peer, port, "/wp-admin/install.php?step=2", form, 120))
         request(cluster, peer, port, "/probe.php", {"mark": stack})
 
 

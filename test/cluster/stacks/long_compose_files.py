@@ -19,7 +19,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
-from cluster import Failed, Skipped, expect, finish, story, wait  # noqa: E402
+from cluster import Failed, Skipped, expect, expect_in, finish, story, wait  # noqa: E402
 from networked import NetworkedCluster  # noqa: E402
 
 DATA = ROOT.parent / "shared/data/compose"
@@ -107,7 +107,7 @@ class Copy:
         wanted = {k: v.replace("$$", "$") for k, v in service.get("environment", {}).items() if v is not None}
         expect(name + ": variables", {k: got.get(k) for k in wanted}, wanted)
         user = service.get("user", "0").split(":")[0]
-        expect(name + ": user", user in self.inside(name, "id -u; id -un 2>/dev/null; true").split(), True)
+        expect_in(name + ": user", user, self.inside(name, "id -u; id -un 2>/dev/null; true").split())
         for (owner, path), text in self.contents.items():
             if owner == name:
                 expect("%s: %s" % (name, path), self.inside(name, "cat '%s'" % path), text)
@@ -148,7 +148,7 @@ def project(cluster, row):
         copies[1].check(copies[0])
         for peer in cluster.peers:
             got = cluster.get(cluster.outside, cluster.address(peer.number), PORT, seconds=1)
-            expect("an unpublished port from outside: " + got, got in ("timeout", "Connection refused"), True)
+            expect_in("an unpublished port from outside: " + got, got, ("timeout", "Connection refused"))
         print("runs twice: " + row["name"])
     except Failed as e:
         raise Failed("%s: %s" % (row["name"], e)) from e
@@ -177,7 +177,7 @@ def main():
         make_probe(cluster)
         cluster.start()
         cluster.wait_alive(60)
-        return story(*(functools.partial(project, cluster, row) for row in rows))
+        return story(*(functools.partial(project, cluster, row) for row in rows), independent=True)
 
 
 if __name__ == "__main__":

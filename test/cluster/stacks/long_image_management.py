@@ -10,7 +10,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 
 NET = loopback_net()
 REGISTRY = NET + ".200:5000"
@@ -23,7 +23,7 @@ def kith(cluster, *words, text="", token=None):
     env = {**os.environ, "KITH_DIR": cluster.operator, **({"KITH_TOKEN": token} if token else {})}
     done = subprocess.run([cluster.program("kith"), "-a", cluster.peers[0].socket, *words], input=text, env=env,
                           capture_output=True, text=True, timeout=120, check=False)
-    expect("the password in the output of `kith %s`" % " ".join(words), PASSWORD in done.stdout + done.stderr, False)
+    expect_not_in("the password in the output of `kith %s`" % " ".join(words), PASSWORD, done.stdout + done.stderr)
     return done.returncode, done.stdout + done.stderr
 
 
@@ -111,7 +111,7 @@ def another_team_gets_neither_the_login_nor_the_image(cluster):
     refusal(cluster, "a-web", kith(cluster, "batch", "-", text=batch, token=token), "kith images login")
     status, output = kith(cluster, "images", "login", REGISTRY, USER, "b", text="x", token=token)
     expect("A's login for B: " + output, status != 0, True)
-    expect("the images that A sees", "team/app" in kith(cluster, "images", token=token)[1], False)
+    expect_not_in("the images that A sees", "team/app", kith(cluster, "images", token=token)[1])
     expect("A's prune", kith(cluster, "images", "prune", token=token)[0] != 0, True)
 
 
@@ -155,7 +155,7 @@ def prune_removes_only_unused_images(cluster):
     must(cluster, "rm", "once", "--wait")
     wait("an unused image", lambda: [i["kept"] for i in listed("/once")] == [False], 60)
     before = len(glob.glob(os.path.join(cluster.folder, "h*", "images", "sha256-*")))
-    expect("the report", "removed 1 unused image" in must(cluster, "images", "prune"), True)
+    expect_in("the report", "removed 1 unused image", must(cluster, "images", "prune"))
     expect("what is listed", listed("/once"), [])
     expect("removed directories", before - len(glob.glob(os.path.join(cluster.folder, "h*", "images", "sha256-*"))), 3)
     expect("the other service", versions(cluster, "b-web"), ["1"] * 3)

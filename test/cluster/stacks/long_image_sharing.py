@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, Peer, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Peer, expect, expect_in, finish, on, story, wait  # noqa: E402
 
 NET = loopback_net()
 STORAGE = NET + ".201:5000"
@@ -147,7 +147,7 @@ def only_missing_blobs_are_sent(cluster):
         os.unlink(os.path.join(os.path.dirname(top), blob_name(BASE)))
     spread(cluster, "thin")
     wait_versions(cluster, "thin", ["thin"] * 3)
-    expect("the third host has it", third in holders(cluster, blob), True)
+    expect_in("the third host has it", third, holders(cluster, blob))
     remove(cluster, "thin")
 
 
@@ -242,7 +242,7 @@ def one_digest_for_each_version(cluster):
     apply(cluster, "moving", "moving:latest", "count: 3\n", ["--pull"])
     wait_versions(cluster, "moving", ["new"] * 3)
     switch(cluster, False)
-    expect("a warning", "last looked up" in apply(cluster, "again", "moving:latest").stderr, True)
+    expect_in("a warning", "last looked up", apply(cluster, "again", "moving:latest").stderr)
     wait_versions(cluster, "again", ["new"])
     remove(cluster, "again")
 

@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
-from cluster import Cluster, Peer, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Peer, expect, expect_in, finish, on, story, wait  # noqa: E402
 
 VENDOR = """cdiVersion: 0.7.0
 kind: vendor.com/gpu
@@ -71,7 +71,7 @@ def edits_are_applied(cluster):
     expect("a read", inside(cluster, "both", "head -c 3 /dev/gpu0 | tr '\\0' z"), "zzz")
     expect("variables", inside(cluster, "both", "echo $GPU $DRIVER"), "0 7")
     expect("the library", inside(cluster, "both", "cat /usr/lib/libgpu.so; touch /usr/lib/libgpu.so 2>/dev/null || echo ro"), "library ro")
-    expect("group 44", "44" in inside(cluster, "both", "id -G").split(), True)
+    expect_in("group 44", "44", inside(cluster, "both", "id -G").split())
     expect("the hook, once", pathlib.Path(cluster.folder, "hooked").read_text(), "created\n")
 
 

@@ -7,7 +7,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
-from cluster import Cluster, Peer, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Peer, expect, expect_in, finish, on, story, wait  # noqa: E402
 from hosts import Namespaces  # noqa: E402
 
 NET = "10.87.6"
@@ -161,7 +161,7 @@ def voting(cluster):
         write(cluster, "voting/healthchecks/%s.sh" % name, "#!/bin/sh\nwget -qO/dev/null http://localhost:%d/\n" % port)
     said = bring_up(cluster, "voting", VOTING)
     for part in ("vote: omitted: networks", "seed: omitted"):
-        expect("%r in what is said" % part, part in said, True)
+        expect_in("%r in what is said" % part, part, said)
     cluster.wait_healthy(180)
     ports = {name: port_of(cluster.peers[0].ask("instances", name)[0]) for name in ("vote", "result")}
     expect("ports, as they are published", ports, {"vote": 8080, "result": 8081})
@@ -178,7 +178,7 @@ def plausible(cluster):
     write(cluster, "plausible/clickhouse/logs.xml", "<clickhouse/>\n")
     write(cluster, "plausible/plausible-conf.env", "SECRET='abc'\n")
     said = bring_up(cluster, "plausible", PLAUSIBLE)
-    expect("what is left out", "plausible_events_db: omitted: ulimits" in said, True)
+    expect_in("what is left out", "plausible_events_db: omitted: ulimits", said)
     cluster.wait_healthy(180)
     wait("an event to be kept", lambda: "abc.seen" in get(cluster, "plausible", "cgi-bin/event?seen"), 60)
 

@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, Failed, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, expect, expect_in, finish, on, story, wait  # noqa: E402
 
 NET = loopback_net()
 REGISTRY = NET + ".200:5000"
@@ -210,7 +210,7 @@ def what_it_gets(cluster):
 
     text = wait("its words", lambda: said("of the image"), 60)
     for part in ("uid=1000(web) gid=1000(web) groups=", "/srv\n", "file\n", "image\n", NET + ".1 web\n"):
-        expect("%r in what it says" % part, part in text, True)
+        expect_in("%r in what it says" % part, part, text)
     peer.kith("restart", "said")
     text = wait("its volume's second file", lambda: said("again"), 60)
     expect("how often its program heard TERM", text.count("told"), 1)

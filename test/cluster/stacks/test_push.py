@@ -9,13 +9,12 @@ import random
 import shutil
 import signal
 import sys
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
 from building import Relay, Workstation, store_bytes  # noqa: E402
-from cluster import Cluster, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Skipped, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 
 MB = 1000000
 QUICK = {"network_mode": "host", "stop_signal": "SIGKILL", "x-kith": {"stop": {"after": "off"}, "min_up": "100ms"}}
@@ -26,7 +25,7 @@ AWKWARD = "a b; $(touch made) `touch made` 'c' \"d\" --e"
 
 def has(text, *parts):
     for part in parts:
-        expect("%r in %r" % (part, text), part in text, True)
+        expect_in("the output", part, text)
 
 
 def noise(size, seed):
@@ -106,7 +105,7 @@ def deploy_ships_the_current_source(cluster):
     expect("images after those", w.run("buildah", "images", "-q"), "")
     output = w.kith("deploy")
     has(output, "with buildah", "pushed shop-web:latest: sent", "healthy")
-    expect("a warning about arguments in %r" % output, "TARGETARCH" in output, False)
+    expect_not_in("a warning about arguments in %r" % output, "TARGETARCH", output)
     runs(cluster, "shop-web", b"1", b"1")
     expect("the argument and the secret", files(cluster, "shop-web", "word"), [(AWKWARD + " s3cret\n").encode()] * 2)
     expect("the other context", files(cluster, "shop-web", "more"), [b"more"] * 2)
@@ -244,7 +243,7 @@ def standby_copies_follow_the_placement(cluster):
     w = Workstation(cluster, "standby")
     w.kith("push", layout(w, "standby", b"1"), "--service", "standby")
     apply(w, "standby", "standby", count=0)
-    time.sleep(1)  # the hosts then decide that two copies are enough; on a slow machine this only proves less
+    cluster.let_react(1)  # the hosts decide that two copies are enough
     w.kith("scale", "standby", "1")
     wait("three copies", lambda: all(stored(p, "service.standby", "layer-*") for p in cluster.peers), 120)
     w.kith("rm", "standby")

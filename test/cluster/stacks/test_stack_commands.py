@@ -14,7 +14,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_not_in, finish, on, story, wait  # noqa: E402
 from test_stacks import Project, has  # noqa: E402
 
 
@@ -53,7 +53,7 @@ def a_raised_reservation_is_reported(cluster):
     p = Project(cluster, "grown", "services: {app: {<<: *base, mem_reservation: '${MEMORY}'}}", MEMORY="8m")
     p.kith("deploy")
     pid = p.running("app")[0]["pid"]
-    expect("a warning while it fits", "warning" in p.kith("why", "app"), False)
+    expect_not_in("a warning while it fits", "warning", p.kith("why", "app"))
     p.set(MEMORY="900g")
     has(piped(p, "deploy")[2], "even if the new reservation does not fit")
     expect("the process", [i["pid"] for i in p.running("app")], [pid])
@@ -148,7 +148,7 @@ def sync_copies_local_changes(cluster):
     (www / "css/main").write_text("one")
     p.kith("deploy", "--sync", "www")
     p.inside("web", "echo upload > /www/css/own")
-    expect("a warning without changes", "NOT deployed" in piped(p, "deploy", "--dry-run")[2], False)
+    expect_not_in("a warning without changes", "NOT deployed", piped(p, "deploy", "--dry-run")[2])
     (www / "css/main").write_text("two")
     (www / "index").write_text("new")
     has(piped(p, "deploy")[2], "NOT deployed", "--sync")
@@ -161,7 +161,7 @@ def sync_copies_local_changes(cluster):
     p.kith("deploy", "--sync", "www")
     expect("after a sync", p.inside("cron", "cat /www/css/main /www/index /www/css/own"), "twonewupload")
     expect("the processes", [i["pid"] for i in p.running("web")], pids)
-    expect("a warning after it", "NOT deployed" in piped(p, "deploy", "--dry-run")[2], False)
+    expect_not_in("a warning after it", "NOT deployed", piped(p, "deploy", "--dry-run")[2])
 
     p.inside("web", "ln -s %s /www/link" % outside)
     (www / "link").mkdir()
@@ -210,7 +210,7 @@ def a_failed_copy_names_its_cause(cluster):
     for words, cause in ((("app/0:/absent", "."), "No such file"), (("compose.yaml", "app:/"), "has 2 instances")):
         said = p.kith("cp", *words, status=1)
         has(said, cause, "the copy has failed")
-        expect("a wrong cause in " + said, "needs sh and tar" in said, False)
+        expect_not_in("a wrong cause in " + said, "needs sh and tar", said)
     p.inside("app/0", "busybox rm /bin/sh")
     has(p.kith("cp", "app/0:/bin", "out", status=1), "copies-app/0 needs sh and tar")
     expect("what the failures left", sorted(os.listdir(p.path)), [".env", "compose.yaml"])
@@ -275,7 +275,7 @@ volumes: {data: {}}
     for name in ("db", db["id"]):
         said = p.kith("why", name)
         has(said, "is unreachable", 'h2 does not respond; its last report was "running')
-        expect("a claim that it runs in " + said, "is running" in said, False)
+        expect_not_in("a claim that it runs in " + said, "is running", said)
 
 
 def main():

@@ -11,7 +11,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, "../../../scripts/lib"), os.path.join(HERE, "..")]
 sys.path.insert(0, os.path.join(HERE, "../../support/labs"))
 import images  # noqa: E402
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, finish, on, story, wait  # noqa: E402
 from test_api import call  # noqa: E402
 from test_stacks import Project, has  # noqa: E402
 
@@ -78,7 +78,7 @@ def permissions_are_checked(cluster):
     expect("another stack", deploy(cluster, stack="other")[0], 403)
     status, text = deploy(cluster, "services: {web: {image: '${IMAGE}', privileged: true}}")
     expect("a privileged container: " + text, (status, "node:*" in text), (403, True))
-    expect("without a token", call(cluster.peers[0], "PUT", "/stacks/shop", {"compose": COMPOSE})[0] in (401, 403), True)
+    expect_in("without a token", call(cluster.peers[0], "PUT", "/stacks/shop", {"compose": COMPOSE})[0], (401, 403))
 
 
 def local_files_are_refused(cluster):

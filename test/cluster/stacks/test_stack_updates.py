@@ -6,7 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import expect, finish, on, story, wait  # noqa: E402
+from cluster import expect, expect_not_in, finish, on, story, wait  # noqa: E402
 from networked import NetworkedCluster  # noqa: E402
 from test_stacks import Project, has  # noqa: E402
 
@@ -24,7 +24,7 @@ def deploy_wrong_command(cluster, keys, command):
     project.set(COMMAND=command)
     said = project.kith("deploy", status=1)
     has(said, "rolled back", "| the-cause")
-    expect("a restart of the failed version", "starts again" in said[said.rindex("rolled back"):], False)
+    expect_not_in("a restart of the failed version", "starts again", said[said.rindex("rolled back"):])
     wait("the old version", lambda: cluster.get(cluster.outside, cluster.address(1), 8080, "/ok", seconds=1) == "ok", 60)
     has(cluster.peers[0].kith("logs", re.search(r"kith logs (\w+)", said)[1]), "the-cause")
     same = before == [i["pid"] for i in project.running("server")]

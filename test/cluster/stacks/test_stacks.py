@@ -9,7 +9,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 
 BASE = """x-base: &base {image: "${IMAGES}:plain", network_mode: host, stop_grace_period: 200ms, x-kith: {stop: {after: "off"}}}
 """
@@ -54,7 +54,7 @@ class Project:
 
 def has(text, *parts):
     for part in parts:
-        expect("%r in %r" % (part, text), part in text, True)
+        expect_in("the output", part, text)
 
 
 def files_with(cluster, secret):
@@ -88,7 +88,7 @@ secrets: {word: {environment: PASSWORD}}
                ["first-s3cret", "300", "first-s3cret", "first-s3cret", "7", "400"])
     expect("a value of several lines", p.inside("db/0", 'printf "[%s]" "$LINES"'), "[a\n${b}\n]")
     said += p.kith("service", "db", "-o", "json") + p.kith("service", "db", "--file") + p.kith("commands") + p.kith("secret", "list")
-    expect("the password in output", "s3cret" in said, False)
+    expect_not_in("the password in output", "s3cret", said)
     expect("files with the password", files_with(cluster, "first-s3cret"), [])
 
     expect("many commands in a row", {p.inside("db/0", "echo done") for _ in range(20)}, {"done"})
@@ -243,14 +243,14 @@ def a_tag_keeps_its_digest(cluster):
     digest = json.loads(p.kith("deploy", "-o", "json"))[0]["digest"]
     registry.push(cluster.layout, "volume", "app:1")
     expect("a moved tag", p.plan()["app"][0], "unchanged")
-    expect("with --pull", "digest" in p.plan("--pull")["app"][1], True)
+    expect_in("with --pull", "digest", p.plan("--pull")["app"][1])
     p.kith("scale", "app", "2", "--wait", "--timeout", "120s")
     expect("what the replicas run", [p.inside("app/%d" % slot, "cat /kind") for slot in (0, 1)], ["plain"] * 2)
     p.set(TAG="1@" + digest)
     expect("NAME:TAG@DIGEST", json.loads(p.kith("deploy", "-o", "json"))[0]["digest"], digest)
     (p.path / "side.yaml").write_text("service: side\nstack: tags\ncount: 0\nrun: {image: '%s/app:1'}" % registry.addr)
     p.kith("apply", "side.yaml")
-    expect("a service file is pinned too", json.loads(p.kith("ps", "-o", "json"))[1]["digest"] not in ("", digest), True)
+    expect_not_in("a service file is pinned too", json.loads(p.kith("ps", "-o", "json"))[1]["digest"], ("", digest))
     has(p.kith("apply", "side.yaml"), "unchanged")
     p.set(TAG="absent")
     has(p.kith("deploy", status=1), "cannot read the image", "app:absent: the registry does not have this tag", "nothing was deployed")

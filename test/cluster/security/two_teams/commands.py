@@ -9,7 +9,7 @@ import socket
 import subprocess
 import threading
 
-from cluster import expect, wait
+from cluster import expect, expect_in, expect_not_in, wait
 from teams import FIXED, QUICK, serve
 
 SLEEP = {"run": {"exec": ["/bin/sleep", "1000"]}, **QUICK}
@@ -50,7 +50,7 @@ def logs_stay_with_their_team(teams):
     for removed in (False, True):
         if removed:
             teams.must(None, "rm", "a-past", "b-past", "--wait")
-        expect("A's own output", "SAID-BY-a" in teams.must("a", "logs", "a-past", "--all"), True)
+        expect_in("A's own output", "SAID-BY-a", teams.must("a", "logs", "a-past", "--all"))
         for word in ("b-past", "b-past/0", theirs["id"]):
             status, output = teams.kith("a", "logs", word, "--all")
             expect("`kith logs %s`: %s" % (word, output), (status != 0, "SAID" in output), (True, False))
@@ -74,7 +74,7 @@ def backups_stay_with_their_team(teams):
         denied(teams, " on ", *words)
     denied(teams, "not the name of a service", "restore", "a-kept", "--from", "a-kept/../b-kept")
     expect("A's list", [b["service"] for b in json.loads(teams.must("a", "-o", "json", "backups"))], ["a-kept"])
-    expect("A's own restore", "restored snapshot" in teams.must("a", "restore", "a-kept"), True)
+    expect_in("A's own restore", "restored snapshot", teams.must("a", "restore", "a-kept"))
     teams.must(None, "rm", "a-kept", "b-kept")
 
 
@@ -104,7 +104,7 @@ def forwarded(teams, service, port):
 def forward_reaches_only_own_ports(teams):
     """`kith forward` to a service on the host's network reaches its own ports only."""
     own = re.search(r"httpd.*:(\d+)", pathlib.Path("/proc/%d/cmdline" % teams.running("a-web")["pid"]).read_text())[1]
-    expect("A's own port", "PAGE-OF-A" in forwarded(teams, "a-web", own), True)
+    expect_in("A's own port", "PAGE-OF-A", forwarded(teams, "a-web", own))
     for service, port in (("a-web", teams.fill("@ROOT_PORT@")), ("a-web", FIXED), ("a-hostbox", teams.fill("@ROOT_PORT@"))):
         output = forwarded(teams, service, port)
         expect("port %s through %s: %s" % (port, service, output), ("run on node:*" in output, "PAGE-OF-B" in output), (True, False))
@@ -181,7 +181,7 @@ def wildcards_and_certificates_stay_with_their_team(teams):
     denied(teams, "run on", "certs", "dns", "exec", "--env", "EXEC_PATH=/bin/true")
     teams.applies("a", site("a-names", {"host": "mine.example", "certificate": "a-password"}))
     wait("A's secret to be refused", lambda: "no certificate in PEM" in teams.must("a", "certs"), 60)
-    expect("B's names in A's list", "wild.example" in teams.must("a", "certs"), False)
+    expect_not_in("B's names in A's list", "wild.example", teams.must("a", "certs"))
 
 
 @contextlib.contextmanager
