@@ -114,7 +114,13 @@ foreach header : ['uthash.h', 'bsd/sys/tree.h']
     endif
 endforeach
 
-version_dep = declare_dependency(compile_args: '-DKITH_VERSION="@0@"'.format(meson.project_version()))
+# src/lib/base/version.h. The generated file is rewritten only when the version changes.
+version_dep = declare_dependency(link_with: static_library(
+    'version',
+    vcs_tag(command: [meson.current_source_dir() / 'scripts/version'], input: 'src/lib/base/version.c.in', output: 'version.c'),
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+))
 
 # Fuzz builds (clang, -Dfuzz=true) have the libraries under test instrumented too.
 fuzz = get_option('fuzz')

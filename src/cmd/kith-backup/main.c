@@ -7,6 +7,7 @@
 #include "core/pki/keys.h"
 #include "core/wire/text.h"
 #include "daemon/transfer/program.h"
+#include "lib/base/version.h"
 #include "lib/os/file.h"
 #include "workload/storage/backup_task.h"
 
@@ -47,7 +48,7 @@ int main(int argc, char **argv)
     struct buf result = {0};
 
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
-        return puts("kith-backup " KITH_VERSION) < 0;
+        return printf("kith-backup %s\n", kith_version) < 0;
     if (argc != 3) {
         fputs(
             "usage: kith-backup DATA KITH_RUN\nkithd runs it; use `kith backups` and `kith restore`.\n",

@@ -16,6 +16,7 @@
  * exit status is 1 if the image is missing or invalid, and 2 if another host might succeed.
  */
 #include "daemon/transfer/program.h"
+#include "lib/base/version.h"
 #include "workload/image/image_accept.h"
 #include "workload/image/image_artifact.h"
 #include "workload/image/image_cdi.h"
@@ -92,7 +93,7 @@ static int run(int (*action)(struct fetch *f), char **words)
 int main(int argc, char **argv)
 {
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
-        puts("kith-image " KITH_VERSION);
+        printf("kith-image %s\n", kith_version);
         return 0;
     }
     if (argc > 2 && strcmp(argv[1], "cdi") == 0)

@@ -3,6 +3,7 @@
  * the process FAMILY. kithd runs it for `kith profile`; libdw is loaded by nothing else.
  */
 #include "addons/profiler/sampler.h"
+#include "lib/base/version.h"
 
 #include <limits.h>
 #include <signal.h>
@@ -48,7 +49,7 @@ int main(int argc, char **argv)
                                     .family = argc > 3 ? positive(argv[3]) : 0};
 
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
-        return puts("kith-profile " KITH_VERSION) < 0;
+        return printf("kith-profile %s\n", kith_version) < 0;
     if (!config.pid || !config.for_us || argc > 4) {
         fputs("usage: kith-profile PID MS [FAMILY]\nkithd runs this for `kith profile`.\n", stderr);
         return 2;

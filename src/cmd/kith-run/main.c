@@ -13,6 +13,7 @@
  *     kith-run address ADDRESS ...          holds a floating address, see workload/runner/floating.h
  *     kith-run sync ARCHIVE VOLUME          copies files into a volume, see workload/runner/volume_sync.h
  */
+#include "lib/base/version.h"
 #include "workload/runner/call.h"
 #include "workload/runner/check.h"
 #include "workload/runner/connect.h"
@@ -54,7 +55,7 @@ int main(int argc, char **argv)
     if (argc >= 3 && strcmp(argv[1], "rsh") == 0)
         return rsh_run(argv + 2);
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
-        puts("kith-run " KITH_VERSION);
+        printf("kith-run %s\n", kith_version);
         return 0;
     }
     if (argc != 2 || argv[1][0] == '-') {

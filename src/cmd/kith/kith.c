@@ -7,6 +7,7 @@
 #include "cmd/kith/short_names.h"
 #include "cmd/kith/terminal.h"
 #include "core/pki/keys.h"
+#include "lib/base/version.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -86,7 +87,7 @@ static int help(struct kith *k)
 
 static int version(struct kith *k)
 {
-    buf_str(&k->out, "kith " KITH_VERSION "\n");
+    buf_printf(&k->out, "kith %s\n", kith_version);
     return kith_print(k);
 }
 

@@ -5,6 +5,7 @@
 #include "cmd/kith/help.h"
 #include "formats/spec/keys/service_schema.h"
 #include "formats/view/roff.h"
+#include "lib/base/version.h"
 
 #include <string.h>
 
@@ -318,7 +319,7 @@ int kith_manual(struct kith *k)
         return strcmp(kith_word(k, 0), "markdown") == 0
                    ? markdown(k)
                    : kith_usage(k, "%s: expected markdown", kith_word(k, 0));
-    roff_title(out, "kith", 1, KITH_VERSION, "deploy and operate services on a Kith cluster");
+    roff_title(out, "kith", 1, kith_version, "deploy and operate services on a Kith cluster");
     roff_section(out, "SYNOPSIS");
     buf_str(
         out,

@@ -32,6 +32,7 @@
 #include "formats/spec/spec_load.h"
 #include "lib/base/default_ports.h"
 #include "lib/base/mem.h"
+#include "lib/base/version.h"
 #include "lib/os/clock.h"
 #include "lib/os/log.h"
 #include "workload/runtime/storage_layout.h"
@@ -318,7 +319,7 @@ static int open_http(struct daemon *d)
         .token = buf_bytes(&d->pass),
         .self = d->identity.id,
         .name = all->name,
-        .version = KITH_VERSION,
+        .version = kith_version,
         .datacenter = f->datacenter,
         .more_metrics = d->dns != NULL ? dns_metrics : NULL,
         .more_arg = d->dns,
@@ -468,7 +469,7 @@ static int run(struct daemon *d)
     open_actors(d);
     open_history(d);
     start.history = d->parts.recorder != NULL;
-    log_line(LOG_INFO_, "kithd " KITH_VERSION ": %s, node %s, on %s", d->flags.name,
+    log_line(LOG_INFO_, "kithd %s: %s, node %s, on %s", kith_version, d->flags.name,
              ulid_text(&d->identity.id).s, d->flags.bind);
     d->parts.signal_fd = d->signal_fd;
     d->parts.notify = &d->notify;
@@ -502,7 +503,7 @@ static bool tell(const struct flags *flags, struct buf *out)
     if (flags->help)
         flags_help(out);
     else if (flags->version)
-        buf_str(out, "kithd " KITH_VERSION "\n");
+        buf_printf(out, "kithd %s\n", kith_version);
     else if (flags->sample)
         kithd_sample(out);
     else if (flags->manual)

@@ -2,6 +2,7 @@
 
 #include "cmd/kithd/kithd_given.h"
 #include "formats/view/roff.h"
+#include "lib/base/version.h"
 
 #include <string.h>
 
@@ -34,7 +35,7 @@ void kithd_sample(struct buf *out)
 
 void kithd_manual(struct buf *out)
 {
-    roff_title(out, "kithd", 8, KITH_VERSION, "the daemon of a host in a Kith cluster");
+    roff_title(out, "kithd", 8, kith_version, "the daemon of a host in a Kith cluster");
     roff_section(out, "SYNOPSIS");
     buf_str(out, "\\fBkithd\\fR [\\fB\\-\\-config\\fR \\fIFILE\\fR] [\\fIFLAG\\fR]...\n");
     roff_section(out, "DESCRIPTION");

@@ -4,6 +4,7 @@
 #include "daemon/store/audit_files.h"
 #include "daemon/store/store.h"
 #include "daemon/store/store_backup.h"
+#include "lib/base/version.h"
 #include "lib/os/clock.h"
 #include "lib/os/log.h"
 #include "workload/runtime/architecture.h"
@@ -55,7 +56,7 @@ void kithd_start_fill(struct event_start *s, struct daemon *d)
         .ingress = f->http.entries_n > 0,
         .insecure = f->insecure,
         .sign_public = d->sign.public_key,
-        .version = bytes_str(KITH_VERSION),
+        .version = bytes_str(kith_version),
     };
     s->architectures = architecture_list(&s->architectures_n, &d->mem);
     char *hostname = arena_alloc(&d->mem, HOST_NAME_MAX + 1);

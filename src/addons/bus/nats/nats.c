@@ -5,6 +5,7 @@
 #include "core/auth/bus_keys.h"
 #include "lib/base/base64.h"
 #include "lib/base/mem.h"
+#include "lib/base/version.h"
 #include "lib/os/clock.h"
 
 #include <assert.h>
@@ -419,7 +420,9 @@ static int introduce(struct nats *n, struct bytes key, struct bytes nonce)
     buf_reset(&n->out);
     buf_str(&n->out, "CONNECT {\"verbose\":false,\"pedantic\":false,\"tls_required\":true,"
                      "\"headers\":true,\"no_responders\":true,\"protocol\":1,\"lang\":\"c\","
-                     "\"name\":\"kith\",\"version\":\"" KITH_VERSION "\",\"nkey\":\"");
+                     "\"name\":\"kith\",\"version\":\"");
+    buf_str(&n->out, kith_version);
+    buf_str(&n->out, "\",\"nkey\":\"");
     bus_keys_print(&n->out, &pair.public_key, /* is_seed= */ false);
     buf_str(&n->out, "\",\"sig\":\"");
     base64_print(&n->out, bytes_of(signature, sizeof(signature)), BASE64_URL);

@@ -1,8 +1,10 @@
 #include "addons/earn/daemon/earn_fetch.h"
 
 #include "lib/base/buf.h"
+#include "lib/base/version.h"
 
 #include <sodium.h>
+#include <stdio.h>
 
 /* Without a group it blocks. */
 static void send_request(struct fetch *f, struct http_group *group,
@@ -10,17 +12,19 @@ static void send_request(struct fetch *f, struct http_group *group,
 {
     struct buf authorization = {0};
     const char *headers[2];
+    char user_agent[sizeof("kith-earn/") + VERSION_MAX_BYTES];
     struct http_call call = {
         .url = request->url,
         .method = request->method,
         .headers = headers,
         .has_body = request->body.len > 0,
         .body = request->body,
-        .user_agent = "kith-earn/" KITH_VERSION,
+        .user_agent = user_agent,
         .timeout_us = request->within_us,
         .read_max_bytes = FETCH_BODY_MAX,
     };
 
+    snprintf(user_agent, sizeof(user_agent), "kith-earn/%s", kith_version);
     if (call.has_body)
         headers[call.headers_n++] = "Content-Type: application/json";
     if (request->authorization) {
