@@ -41,6 +41,7 @@ struct mesh_actor {
     struct pollset set;
     struct pollset_item jobs;
     struct proxy *proxy;
+    bool leaving; /* the host is leaving the cluster, so HAProxy must not start again */
     struct mesh mesh;
     struct buf replay; /* what was said to the former worker since the file was written */
     bool used;         /* as the registry says */
@@ -260,6 +261,10 @@ static bool is_held(const struct mesh_actor *a, kith_time now_us)
 
 static void settle(struct mesh_actor *a, kith_time now_us)
 {
+    if (a->leaving) {
+        proxy_end(a->proxy);
+        return;
+    }
     step_before_reload(a);
     if (!a->whole || is_held(a, now_us))
         return;
@@ -541,7 +546,7 @@ static void turn(struct mesh_actor *a, bool *ret_end)
         if (j->effects.count > 0)
             take_effect(a, &j->effects.items[0]);
         else
-            proxy_end(a->proxy);
+            a->leaving = true;
         job_free(j);
     }
     follow_tracing(a);
@@ -580,6 +585,7 @@ static void actor(zsock_t *pipe, void *arg)
     while (!end)
         turn(a, &end);
     pollset_remove(&a->jobs);
+    proxy_await_exit(a->proxy);
     proxy_free(a->proxy);
     pollset_deinit(&a->set);
     mesh_deinit(&a->mesh);

@@ -33,6 +33,8 @@
 /* A master does not respond while it reloads, and the current worker gets no commands while this thread waits. So the
  * wait must be much shorter than the time for which a stopping instance still serves (`stop.after`). */
 #define MASTER_MS 100
+/* HAProxy exits immediately on SIGTERM, but its master can lose the signal during a reload. */
+#define KILL_AFTER_US (1 * KITH_SEC)
 
 struct program_file {
     dev_t device;
@@ -50,7 +52,8 @@ struct proxy {
     struct pollset_item reports;
     struct ulid instance; /* zero: none runs */
     bool ends;
-    bool starting; /* its first worker has not answered yet */
+    kith_time kill_us; /* while it is stopping: when to send the next SIGKILL */
+    bool starting;     /* its first worker has not answered yet */
     enum proxy_state state;
     unsigned socket;     /* the number of that at which HAProxy takes commands, */
     unsigned next;       /* and of the worker's that reads the file */
@@ -392,6 +395,7 @@ void proxy_end(struct proxy *p)
         return;
     p->ends = true;
     p->state = PROXY_OFF;
+    p->kill_us = clock_now_us() + KILL_AFTER_US;
     send_signal(p, SIGTERM);
 }
 
@@ -536,6 +540,10 @@ enum proxy_state proxy_turn(struct proxy *p, kith_time now_us)
             take_report(p, &r->event, now_us);
             report_free(r);
         }
+    if (p->ends && now_us >= p->kill_us) {
+        send_signal(p, SIGKILL);
+        p->kill_us = now_us + KILL_AFTER_US;
+    }
     if (p->state == PROXY_LOADING && now_us >= p->look_us)
         look(p, now_us);
     return p->state;
@@ -543,7 +551,22 @@ enum proxy_state proxy_turn(struct proxy *p, kith_time now_us)
 
 kith_time proxy_deadline(const struct proxy *p)
 {
+    if (p->ends)
+        return p->kill_us;
     return p->state == PROXY_LOADING ? p->look_us : KITH_NEVER;
+}
+
+void proxy_await_exit(struct proxy *p)
+{
+    kith_time deadline_us = clock_now_us() + GRACE_MS * KITH_MS;
+
+    pollset_remove(&p->requests);
+    while (p->ends && clock_now_us() < deadline_us) {
+        pollset_wait(p->config->set, proxy_deadline(p));
+        (void)proxy_turn(p, clock_now_us());
+    }
+    if (p->ends)
+        log_line(LOG_ERROR_, "mesh: HAProxy has not exited, and may still hold its ports");
 }
 
 bool proxy_may_load(const struct proxy *p, kith_time now_us)

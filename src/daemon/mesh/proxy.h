@@ -50,6 +50,8 @@ bool proxy_runs(const struct proxy *p);
 enum proxy_state proxy_load(struct proxy *p, struct bytes config, const struct haproxy_file *files,
                             uint32_t files_n, kith_time now_us);
 void proxy_end(struct proxy *p); /* with the connections that it has */
+/* If HAProxy is being stopped, blocks until it has exited, for at most 10 s. Only proxy_free() may follow. */
+void proxy_await_exit(struct proxy *p);
 
 /* Runs `haproxy -c` on a configuration and waits for it. It replaces the files that the configuration names, so a
  * proxy_load() has to follow before HAProxy reads them again. */

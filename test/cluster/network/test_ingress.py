@@ -5,6 +5,8 @@ import concurrent.futures
 import contextlib
 import json
 import os
+import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -307,6 +309,22 @@ def the_health_url_follows_the_host(lab):
     wait("the end of the validity", lambda: status(lab, lab.peers[0], path=HEALTH) == 503, 90)
 
 
+def leaving_frees_the_ports(lab):
+    """Even if HAProxy does not react to SIGTERM, as during a reload."""
+    peer = lab.peers[2]
+
+    def listeners():
+        with lab.inside(peer):
+            return re.findall(r"pid=(\d+)", subprocess.check_output(["ss", "-Hltnp", "sport = :80"], text=True))
+
+    os.killpg(os.getpgid(int(wait("HAProxy", listeners, 30)[0])), signal.SIGSTOP)
+    peer.signal(signal.SIGINT)
+    wait("the daemon to leave", lambda: "leaving the cluster" in pathlib.Path(peer.log).read_text(), 30)
+    peer.signal(signal.SIGINT)  # do not wait for the service `slow`
+    peer.wait_end(90)
+    expect("the processes that listen on port 80", listeners(), [])
+
+
 def an_upgrade_opens_no_port():
     """A cluster of the release in $KITH_BUILD_0_2_0 with an ingress name listens only after `kith ingress set`."""
     if not os.environ.get("KITH_BUILD_0_2_0"):
@@ -349,7 +367,8 @@ def main():
                          websockets_and_slow_pages,
                          load_shedding_is_shown_and_ends,
                          uploads_by_http2, grpc_is_balanced_by_request, stale_keeps_cache_control, a_refused_service_is_left_out_alone,
-                         hosts_and_ports_change_at_run_time, the_health_url_follows_the_host), an_upgrade_opens_no_port)
+                         hosts_and_ports_change_at_run_time, the_health_url_follows_the_host, leaving_frees_the_ports),
+                     an_upgrade_opens_no_port)
 
 
 if __name__ == "__main__":
