@@ -203,8 +203,12 @@ struct tree *tree_copy(struct compose_context *c, const struct tree *node)
     copy->tag = node->tag;
     copy->base = node->base;
     copy->key = node->key;
+    copy->literal = node->literal;
+    copy->key_literal = node->key_literal;
     copy->key_at = node->key_at;
-    (void)compose_spend(c, node->at, strlen(node->text) + strlen(node->key));
+    (void)compose_spend(c, node->at,
+                        strlen(node->literal ? node->literal : node->text) +
+                            strlen(node->key_literal ? node->key_literal : node->key));
     for (uint32_t i = 0; i < node->count && !c->exhausted; i++)
         tree_append(c, copy, tree_copy(c, node->items[i]));
     return copy;

@@ -88,6 +88,8 @@ static void resolve_plain(struct arena *mem, struct tree *node)
         node->kind = TREE_FLOAT;
         node->text = scalars_float_text(mem, real);
     }
+    if (node->kind != TREE_TEXT && node->kind != TREE_NULL)
+        node->literal = text;
 }
 
 static struct tree *read_scalar(struct parser *p, struct compose_at at)
@@ -183,6 +185,7 @@ static struct tree *read_map(struct parser *p, struct compose_at at, uint32_t de
         if (tree_get(map, key->text))
             return fail(p, key->at, "duplicate key: ", key->text);
         value->key_at = key->at;
+        value->key_literal = key->literal;
         tree_set(p->c, map, key->text, value);
     }
     return NULL;

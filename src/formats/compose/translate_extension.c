@@ -11,7 +11,23 @@
 static const char *const reserved[] = {"service", "stack",     "run",     "volumes",
                                        "mounts",  "container", "network", "depends_on"};
 
-static struct yaml_node *to_yaml(struct arena *mem, const struct tree *node)
+/* A scalar means what it does in a service file, so 0640 and 1.10 stay as written. Where the schema has rejected that
+ * spelling, such as 1_000 for a count, Compose's value is used. The decimal value of a file mode is never right. */
+static const char *scalar_text(const struct tree *node, const struct spec_errors *rejected)
+{
+    if (!node->literal)
+        return node->text;
+    for (uint32_t i = 0; i < rejected->count && strcmp(node->key, "mode") != 0; i++) {
+        struct spec_at at = rejected->list[i].at;
+
+        if (at.line == node->at.at.line && at.column == node->at.at.column)
+            return node->text;
+    }
+    return node->literal;
+}
+
+static struct yaml_node *to_yaml(struct arena *mem, const struct tree *node,
+                                 const struct spec_errors *rejected)
 {
     struct yaml_node *yaml = arena_alloc(mem, sizeof(*yaml)), **end = &yaml->items;
 
@@ -21,14 +37,14 @@ static struct yaml_node *to_yaml(struct arena *mem, const struct tree *node)
                 : node->kind == TREE_MAP  ? YAML_MAP
                                           : YAML_TEXT,
         .at = node->at.at,
-        .text = bytes_str(node->text),
+        .text = bytes_str(scalar_text(node, rejected)),
         .block = true, /* columns within it moved when variables were substituted */
         .plain = node->kind != TREE_TEXT,
-        .key = bytes_str(node->key),
+        .key = bytes_str(node->key_literal ? node->key_literal : node->key),
         .key_at = node->key_at.at,
         .count = node->count};
     for (uint32_t i = 0; i < node->count; i++) {
-        *end = to_yaml(mem, node->items[i]);
+        *end = to_yaml(mem, node->items[i], rejected);
         end = &(*end)->next;
     }
     return yaml;
@@ -77,7 +93,13 @@ void translate_extension(struct translation *t)
     tree_put(t->c, document, "service", TREE_TEXT, arena_str(t->mem, t->spec->name));
     tree_put(t->c, tree_ensure(t->c, document, "run", TREE_MAP), "image", TREE_TEXT,
              arena_str(t->mem, t->spec->container.image));
-    const struct yaml_node *yaml = to_yaml(t->mem, document);
+    /* The first pass only finds the spellings that the schema rejects. */
+    spec_errors_init(&errors, "", (struct bytes){0}, t->mem);
+    struct schema_context trial = context;
+
+    schema_read(&trial, &service_schema, to_yaml(t->mem, document, &errors),
+                &(struct service_spec){0});
+    const struct yaml_node *yaml = to_yaml(t->mem, document, &errors);
 
     spec_errors_init(&errors, "", (struct bytes){0}, t->mem);
     schema_read(&context, &service_schema, yaml, t->spec);

@@ -473,6 +473,34 @@ static void long_names_stay_apart(void **state)
     assert_false(bytes_equal(one, stack_full_name(&l.mem, stack, bytes_str("worker2"))));
 }
 
+static void extension_scalars_keep_their_spelling(void **state)
+{
+    (void)state;
+    const struct service_spec *spec =
+        plain("x-file: &file {text: 007, mode: 0400}\n"
+              "services:\n"
+              "  a:\n"
+              "    image: a\n"
+              "    x-kith:\n"
+              "      files: {/a: *file, /b: {text: x, mode: 0o600}, /c: {text: x, mode: 640}}\n"
+              "      env: {A: 1.10, B: 0x1F, C: 12e3, D: True, TRUE: x}\n"
+              "      count: 0x10\n"
+              "      logs: {ship: False}\n");
+    const char *const values[] = {"1.10", "0x1F", "12e3", "True"};
+
+    assert_int_equal(spec->files[0].mode, 0400);
+    assert_int_equal(spec->files[1].mode, 0600);
+    assert_int_equal(spec->files[2].mode, 0640);
+    assert_text(spec->files[0].text, "007");
+    for (size_t i = 0; i < sizeof(values) / sizeof(*values); i++)
+        assert_text(spec->env[i].value, values[i]);
+    assert_text(spec->env[4].key, "TRUE");
+    assert_int_equal(spec->count, 16);
+    assert_true(spec->logs.local);
+    refuse("services: {a: {image: a, x-kith: {files: {/a: {text: x, mode: 01000}}}}}",
+           (struct translate_options){0}, "three octal digits");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -481,6 +509,7 @@ int main(void)
         cmocka_unit_test(volumes_are_named_as_in_docker),
         cmocka_unit_test(the_image_gives_defaults),
         cmocka_unit_test(ports_are_merged_and_remapped),
+        cmocka_unit_test(extension_scalars_keep_their_spelling),
         cmocka_unit_test(an_ingress_name_implies_the_mesh),
         cmocka_unit_test(logging_options_set_the_retention),
         cmocka_unit_test(restart_policies_are_dockers),
