@@ -11,6 +11,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
+from api_client import owner_token, request  # noqa: E402
 from cluster import Failed, Skipped, expect, expect_in, expect_not_in, finish, story, wait  # noqa: E402
 from networked import NetworkedCluster, inside, run_in, socket_in  # noqa: E402
 
@@ -252,6 +253,22 @@ def limited_to_a_stack():
         for service in ("shop-plain", "shop-box"):
             wait(service + " to reach its stack", lambda service=service: reaches(cluster, service, "shop-web"), 60)
             expect(service + " reaches another stack", reaches(cluster, service, "bank-web"), False)
+        check_registrations(cluster, token)
+
+
+def check_registrations(cluster, token):
+    """The ingress and health checks bypass the firewall, so shop's token must not point them at bank."""
+    peer = cluster.peers[0]
+    own, other = (cluster.instances(name)[0]["addr"] for name in ("shop-web", "bank-web"))
+
+    def register(caller, **fields):
+        with inside(cluster.host(peer)):
+            return request(peer, "PUT", "/v1/agent/service/register", caller, json.dumps({"Name": "shop-web", **fields}).encode()).status
+
+    for address, status in ((other, 403), ("::ffff:" + other, 403), ("fe80::1", 403), (own, 200), (peer.addr, 200), ("127.0.0.1", 200)):
+        expect("registering " + address, register(token, Address=address), status)
+    expect("a check of bank's port", register(token, Check={"TCP": other + ":80", "Interval": "1s"}), 403)
+    expect("an administrator's registration", register(owner_token(peer), Address=other), 200)
 
 
 def upgrade_from_0_2_0():

@@ -1,6 +1,7 @@
 /* What those need who register endpoints and prepared queries: a name stands for what is held under it now, too. */
 #include "core/control/access/required_permissions.h"
 #include "core/control/control_internal.h"
+#include "core/control/endpoints/checktarget.h"
 #include "core/control/endpoints/queries.h"
 #include "core/control/endpoints/registrar.h"
 #include "core/control/requests/find_instance.h"
@@ -8,8 +9,13 @@
 /* A check that is a program is run by the peer, with the daemon's rights. */
 static void plan_needs(struct needs *n, const struct check_plan *plan)
 {
+    struct checktarget target;
+    const char *why;
+
     if (plan && plan->kind == RUN_KIND_SCRIPT)
         needs_here(n, ACCESS_RIGHT_RUN, OBJECT_KIND_NODE);
+    else if (plan && plan->kind != RUN_KIND_ALIAS && checktarget_read(&target, plan, &why) == 0)
+        needs_endpoint_address(n, target.host);
 }
 
 /* Of a service; or of a host that is no member, or of both; or of this host's own checks. */
@@ -51,6 +57,7 @@ void needs_register(struct needs *n, const void *request)
                                    .meta_n = r->meta_n};
 
     row_needs(n, &row);
+    needs_endpoint_address(n, r->addr);
     for (uint32_t i = 0; i < r->checks_n; i++)
         plan_needs(n, r->checks[i].plan);
     if (!authority_is_admin(n->who)) /* who may replace anything is spared the search */

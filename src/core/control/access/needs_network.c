@@ -205,6 +205,51 @@ void needs_address(struct needs *n, struct bytes host)
         NEED_ALL(RUN, NODE);
 }
 
+/* Whether a running container has this address, and the caller may register its service. */
+static bool is_own_container(struct needs *n, struct bytes address)
+{
+    const struct catalog *c = &n->control->context.catalog;
+    const struct service *s;
+    const struct instance *i;
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (!service_kept(c, s) || !validate_may(n->who, ACCESS_RIGHT_WRITE, s->row.name))
+            continue;
+        INSTANCES_FOREACH (i, service_instances(s)) {
+            if (instance_runs(c, i) && bytes_equal(instance_says(i, &n->mem)->addr, address))
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool is_protected_address(struct needs *n, struct bytes host)
+{
+    const struct network *network = n->control->context.network;
+    enum ipaddr_scope scope = ipaddr_scope(host);
+    uint32_t address;
+
+    if (scope == IPADDR_LINK_LOCAL)
+        return true;
+    if (!network->active || (scope != IPADDR_PRIVATE && scope != IPADDR_PUBLIC))
+        return false;
+    if (!ipv4_parse(&address, host))
+        return is_one_of(host.data[0], "0:"); /* IPv4 in IPv6 notation */
+    return range_has(network->range, address) && !is_own_container(n, host);
+}
+
+void needs_endpoint_address(struct needs *n, struct bytes host)
+{
+    if (authority_is_admin(n->who) || !is_protected_address(n, host))
+        return;
+    n->cause =
+        (struct need_cause){.service = bytes_str("the registration"),
+                            .what = "an address that is link-local, or private to another service"};
+    NEED_ALL(RUN, NODE);
+    n->cause = (struct need_cause){0};
+}
+
 /* Hosts that confine services refuse these when they connect, as they do behind a DNS name or a redirect. */
 static bool is_left_to_hosts(const struct needs *n, struct bytes host)
 {

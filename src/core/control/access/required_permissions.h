@@ -74,6 +74,8 @@ void needs_ingress(struct needs *n, const struct service *s, const struct servic
                    struct bytes host);
 /* For an IP address or host name that the daemon connects to on behalf of a service. */
 void needs_address(struct needs *n, struct bytes host);
+/* For the address of a registration or its check. The ingress and kithd connect to it past the firewall. */
+void needs_endpoint_address(struct needs *n, struct bytes host);
 void needs_url(struct needs *n, struct bytes url);
 void needs_forward(struct needs *n, struct bytes instance, uint16_t port);
 
