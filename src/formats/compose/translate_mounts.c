@@ -237,6 +237,12 @@ static void apply_driver_options(struct translation *t, struct mount_spec *mount
         mount->type = bytes_str(tree_text(options, "type"));
     if (!bind)
         mount->options = bytes_str(flags);
+    if (!bind && (strstr(listed, ",pass") || strstr(listed, ",secret=")))
+        translation_note(
+            t,
+            "the mount options of " BYTES_FMT
+            " are stored unencrypted, with their password; to avoid that, mount the share on the hosts",
+            BYTES_ARG(mount->at));
     mount->read_only |= strstr(listed, ",ro,") != NULL;
 }
 

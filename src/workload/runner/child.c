@@ -2,6 +2,7 @@
 #include "lib/base/mem.h"
 #include "lib/base/own_user.h"
 #include "lib/os/spawn.h"
+#include "workload/runner/exec_error.h"
 #include "workload/runner/fetch.h"
 #include "workload/runner/handover.h"
 #include "workload/runner/tool.h"
@@ -278,8 +279,9 @@ static int become_program(void *arg)
     execute(p->argv);
     if (own >= 0 && errno == EACCES)
         fexecve(own, p->argv, p->env);
-    fail_child(p, p->argv[0]);
-    return 127;
+    int status = child_is_of_host(errno) ? CHILD_HOST : CHILD_WRONG;
+    exec_error_format(p->failed, sizeof p->failed, p->argv[0], errno);
+    _exit(status);
 }
 
 /* kith-bus runs functions and watches the servers of the message bus; kith-run holds floating addresses. */

@@ -353,6 +353,26 @@ static int listen_for(struct start *s)
     return rc != 0 ? CHILD_HOST : 0;
 }
 
+/* runc quotes the source and options of a failed mount, and those of a network file system may contain a password. */
+static const char *redact_mount_error(const struct start *s, const char *message)
+{
+    const struct container_spec *spec = &s->intent->container;
+    const char *reason = strrchr(message, ':'), *what = NULL;
+
+    for (uint32_t i = 0; i < spec->mounts_n; i++) {
+        const struct mount_spec *m = &spec->mounts[i];
+
+        if (m->kind != MOUNT_KIND_DEVICE)
+            continue;
+        if (strstr(message, arena_printf(s->mem, "\"" BYTES_FMT "\"", BYTES_ARG(m->at))))
+            what = arena_printf(s->mem, "the " BYTES_FMT " volume at " BYTES_FMT,
+                                BYTES_ARG(m->type), BYTES_ARG(m->at));
+        else if (!what && strstr(message, arena_str(s->mem, m->host)))
+            what = "a volume";
+    }
+    return what ? arena_printf(s->mem, "cannot mount %s%s", what, reason ? reason : "") : message;
+}
+
 /* The last line that runc wrote about what went wrong. */
 static int say_runc(const struct start *s)
 {
@@ -362,7 +382,8 @@ static int say_runc(const struct start *s)
         line = at + 1;
     line[strcspn(line, "\n")] = '\0';
     snprintf(s->why, s->why_size, "runc: %s",
-             line[0] != '\0' ? logfmt_message(line) : "exited without a message");
+             line[0] != '\0' ? redact_mount_error(s, logfmt_message(line))
+                             : "exited without a message");
     return CHILD_HOST;
 }
 

@@ -28,6 +28,7 @@ SERVICES = {  # with a word of its failure
     "starts": ({"run": SLEEPS, "startup": {"exec": FAILS, "timeout": "20s", "fail": 1000}}, "exit status 1"),
     "lives": ({"run": SLEEPS, "liveness": {"exec": FAILS, "fail": 1}, "min_up": "1s"}, "liveness check"),
     "hook": ({"run": SLEEPS, "before_start": {"exec": FAILS}}, "could not be started"),
+    "typo": ({"run": {"exec": ["server --password " + IN_URL]}}, "cannot run server..."),
     "crash": ({"run": {"exec": FAILS}}, "status 1"),
     "job": ({"run": {"exec": FAILS}, "job": "once"}, "status 1"),
     "query": ({"run": SLEEPS, "ports": {"http": "auto"}, "check": {"http": "/up?key=" + IN_URL}}, "GET /up: "),

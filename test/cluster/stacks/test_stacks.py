@@ -109,6 +109,25 @@ secrets: {word: {environment: PASSWORD}}
     expect("stacks", cluster.peers[0].ask("stacks"), [])
 
 
+def start_errors_hide_passwords(cluster):
+    """Viewers can read these errors, so they quote neither mount options nor arguments."""
+    p = Project(cluster, "typo", """services:
+  files: {<<: *base, volumes: ["nas:/nas"]}
+  line: {<<: *base, command: ["server --password ${PW}"]}
+  option: {<<: *base, command: ["-p${PW}"]}
+  variable: {<<: *base, command: "PW=${PW} server", init: true}
+volumes:
+  nas: {driver_opts: {type: nosuchfs, device: "//u:${PW}@nas/share", o: "ro,password=${PW}"}}
+""", PW="hunter2")
+    p.kith("deploy", "--detach", "--empty")
+    for name, reason in (("files", "cannot mount the nosuchfs volume at /nas: no such device"), ("line", "server...: No such file"),
+                         ("option", " ...: No such file"), ("variable", "PW...: No such file")):
+        wait(reason, lambda: reason in p.kith("why", "typo-" + name), 60)
+    shown = p.kith("events") + p.kith("ps") + "".join(pathlib.Path(peer.log).read_text() for peer in cluster.peers)
+    expect("lines with the password", [line for line in shown.splitlines() if "hunter2" in line], [])
+    p.kith("down")
+
+
 def depends_on_orders_deploys(cluster):
     """app starts after db is healthy and the migration has completed. A failed migration leaves the old app running."""
     p = Project(cluster, "order", """x-log: &log ["${LOG}:/log"]
@@ -314,7 +333,8 @@ def main():
             images.write_image(cluster.layout, tag, [images.layer({"kind": tag})], {"Env": ["PATH=/bin"], "Cmd": ["sleep", "1000"], **more})
         cluster.start()
         cluster.wait_alive(60)
-        return story(*on(cluster, passwords_are_sealed_with_the_version, depends_on_orders_deploys, projects_stay_apart,
+        return story(*on(cluster, passwords_are_sealed_with_the_version, start_errors_hide_passwords, depends_on_orders_deploys,
+                         projects_stay_apart,
                          local_files_are_shipped_and_directories_seed_volumes, volumes_of_the_local_docker_are_not_overlooked,
                          a_tag_keeps_its_digest, roles_are_per_stack, imports_do_not_replace_each_other, a_constraint_names_a_host))
 

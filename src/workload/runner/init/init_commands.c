@@ -1,5 +1,6 @@
 #include "workload/runner/init/init_commands.h"
 
+#include "workload/runner/exec_error.h"
 #include "workload/runner/init/sealed_words.h"
 #include "workload/runtime/init_call.h"
 
@@ -39,7 +40,7 @@ void call_tell_end(int fd, int status)
 void call_tell_failure(int failure, const char *program)
 {
     char text[512] = {INIT_CALL_FAILED};
-    int len = snprintf(text + 1, sizeof text - 1, "%s: %s", program, strerror(errno));
+    int len = exec_error_format(text + 1, sizeof text - 1, program, errno);
     ssize_t ignored =
         write(failure, text, 1 + ((size_t)len < sizeof text - 1 ? (size_t)len : sizeof text - 2));
     (void)ignored;
