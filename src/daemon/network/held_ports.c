@@ -3,10 +3,14 @@
 #include "core/network/network_range.h"
 #include "core/network/ruleset.h"
 #include "lib/base/mem.h"
+#include "lib/os/clock.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <unistd.h>
+
+#define SSH_PORT        22
+#define SSH_RESERVED_US (10 * KITH_MIN)
 
 struct held_port {
     struct host_port at;
@@ -39,6 +43,23 @@ static int hold(const struct host_port *at)
     return -1;
 }
 
+/* As hold(). Taking the port of an sshd that is only restarting would lock the administrator out of the host. */
+static int hold_unless_reserved(struct held_ports *h, const struct host_port *at)
+{
+    int fd = hold(at);
+
+    if (at->port != SSH_PORT || at->protocol != PORT_PROTOCOL_TCP)
+        return fd;
+    if (fd < 0 && errno == EADDRINUSE) {
+        h->ssh_reserved_until_us = clock_now_us() + SSH_RESERVED_US;
+    } else if (fd >= 0 && clock_now_us() < h->ssh_reserved_until_us) {
+        close(fd);
+        errno = EADDRINUSE;
+        return -1;
+    }
+    return fd;
+}
+
 /* First, because a port that moves to another address would conflict with itself. */
 static void release_unwanted(struct held_ports *h, const struct network_plan *plan)
 {
@@ -69,7 +90,7 @@ void held_ports_update(struct held_ports *h, struct network_plan *plan,
     for (uint32_t k = 0; k < plan->ports_n; k++) {
         const struct host_port *at = &plan->ports[k].at;
         bool has = had < h->count && host_port_compare(&h->items[had].at, at) == 0;
-        int fd = has ? h->items[had++].fd : hold(at);
+        int fd = has ? h->items[had++].fd : hold_unless_reserved(h, at);
 
         if (fd >= 0) {
             items[n] = (struct held_port){*at, fd};
@@ -80,7 +101,8 @@ void held_ports_update(struct held_ports *h, struct network_plan *plan,
         }
     }
     mem_free(h->items);
-    *h = (struct held_ports){items, n};
+    h->items = items;
+    h->count = n;
     plan->ports = served;
     plan->ports_n = n;
 }

@@ -6,12 +6,14 @@
  */
 #include "core/wire/gen/network.h"
 #include "lib/base/arena.h"
+#include "lib/base/time.h"
 
 struct held_port;
 
 struct held_ports {          /* a zeroed one is valid and empty */
     struct held_port *items; /* in the order of network_plan.ports */
     uint32_t count;
+    kith_time ssh_reserved_until_us; /* another program recently had port 22 */
 };
 
 /* Binds the ports of the plan and releases all others. Those that it cannot bind are removed from plan->ports, and

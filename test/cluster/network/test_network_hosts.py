@@ -132,18 +132,21 @@ def programs_have_the_port():
         cluster.start().wait_alive(60)
         text = WEB % cluster.probe_image()
 
-        def refusal():
+        def refusal(spec=text):
             try:
-                cluster.apply(text + "count: 0\n")
+                cluster.apply(spec + "count: 0\n")
                 first.kith("rm", "web")
             except Failed as e:
                 return str(e) if "8080/tcp is in use by" in str(e) and "on host h2" in str(e) else None
             return None
 
         print("  " + wait("a refusal that names the host", refusal, 60, poll_s=0.5))
-        cluster.apply(text.replace("8080", "8081"))
+        local = text.replace('"8080:80"', '{ports: "8080:80", local: true}')
+        expect("a local port is refused too", bool(refusal(local)), True)
+        cluster.apply(local + "count: 0\nplace: {require: {role: other}}\n")
+        cluster.apply(text.replace('"8080:80"', '"8081:80", "22:80"') + "count: 1\n")
         serves(cluster, second, 8081)
-        with socket_in(cluster.host(second)) as late:
+        with socket_in(cluster.host(second)) as late, socket_in(cluster.host(second)) as sshd:
             try:
                 late.bind(("0.0.0.0", 8081))
                 raise Failed("a program could bind a published port")
@@ -151,12 +154,17 @@ def programs_have_the_port():
                 second.kill()
             late.bind(("0.0.0.0", 8081))
             late.listen()
+            sshd.bind(("0.0.0.0", 22))
+            sshd.listen()
             second.start()
             wait("the port to name the host", lambda: first.ask("ports")[0]["problem"].startswith("h2: "), 60)
             with socket_in(cluster.outside) as client:
                 client.connect((second.addr, 8081))
                 late.accept()[0].close()
             serves(cluster, first, 8081)
+        serves(cluster, second, 8081)
+        with socket_in(cluster.host(second)) as restarted_sshd:
+            restarted_sshd.bind(("0.0.0.0", 22))
 
 
 def forward_and_limited_tokens():
@@ -229,6 +237,7 @@ def limited(cluster):
 
 def limited_to_a_stack():
     """Programs and containers on the host's network reach their own stack, and no other, if their token has only that stack."""
+    images.registry_program()  # a download is not possible from inside a host
     with NetworkedCluster(1) as cluster:
         peer, path = cluster.peers[0], os.path.join(cluster.folder, "file.yaml")
         cluster.start().wait_alive(60)

@@ -1,6 +1,7 @@
 #include "core/control/commands/validate_network.h"
 
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/tags.h"
 #include "core/control/network/attachment.h"
 #include "core/control/network/host_blocks.h"
 #include "core/control/network/port_claims.h"
@@ -12,8 +13,9 @@
 
 #include <string.h>
 
-#define PORT_REMEDY                                                                                \
-    "choose another port, or publish it only where its instances run (`local`, or `mode: host` in Compose)"
+#define PORT_REMEDY                                                                                           \
+    "choose another port, or publish it only where its instances run (`local`, or `mode: host` in Compose), " \
+    "with a placement constraint that excludes the hosts where the port is in use"
 
 static bool refuse(struct buf *why, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
@@ -239,6 +241,9 @@ static bool vet_host(const struct catalog *c, const struct host_claim *host,
                      const struct service_spec *spec, const struct service_spec *before,
                      struct buf *why)
 {
+    const struct member *member = members_get(c->members, &host->node);
+    bool eligible = !member || tags_allow(member, spec);
+
     for (uint32_t k = 0; k < host->row.listeners.items_n; k++) {
         const struct port_listener *l = &host->row.listeners.items[k];
         struct ipv4_text address = ipv4_text(l->at.address);
@@ -246,8 +251,8 @@ static bool vet_host(const struct catalog *c, const struct host_claim *host,
             .port = l->at.port, .protocol = l->at.protocol, .address = bytes_str(address.s)};
 
         for (uint32_t j = 0; j < spec->network.publish_n; j++) {
-            if (spec->network.publish[j].local || !port_overlap(&spec->network.publish[j], &has) ||
-                (before && holds(before, &has)))
+            if ((spec->network.publish[j].local && !eligible) ||
+                !port_overlap(&spec->network.publish[j], &has) || (before && holds(before, &has)))
                 continue;
             return refuse(why,
                           "port %u/%s is in use by " BYTES_FMT " on host " BYTES_FMT
