@@ -3,9 +3,9 @@ import http.client
 import json
 import os
 import pathlib
-import sys
 import time
 
+import app_images
 from bench_rows import Rows
 from cluster import ROOT, expect, wait
 from debian_hosts import DebianHosts, run
@@ -83,10 +83,7 @@ def page(ca: Pebble, address: str) -> bytes:
 
 def first_deploy(rows: Rows, _rounds: int) -> None:
     """One round: apt takes most of a minute."""
-    layout, case = os.environ.get("KITH_APP_IMAGES"), "bare hosts"
-    if not layout:
-        print("skipped the row '%s': set KITH_APP_IMAGES to an OCI layout with the tags python and postgres" % case, file=sys.stderr)
-        return
+    layout, case = app_images.layout("python", "postgres"), "bare hosts"
     with DebianHosts(package(), ["bookworm"] * 3) as lab, \
             Pebble("/run/netns/" + lab.network.name(lab.laptop), lab.network.address(lab.laptop), str(lab.directory)) as ca:
         project, build_seconds = build_project(lab, layout)

@@ -3,8 +3,7 @@
 
     test_rebuild.py PACKAGE
 
-The hosts are bare Debian servers. KITH_APP_IMAGES is the path of an OCI layout with the tags mariadb, redis and wordpress.
-Each step needs those before it."""
+The hosts are bare Debian servers. Each step needs those before it."""
 import contextlib
 import http.client
 import http.cookies
@@ -19,7 +18,8 @@ import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
-from cluster import ROOT, Failed, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
+import app_images  # noqa: E402
+from cluster import ROOT, Failed, expect, expect_in, finish, on, story, wait  # noqa: E402
 from copy_lab import copy_time_ms, isolate_mounts  # noqa: E402
 from debian_hosts import DebianHosts  # noqa: E402
 from networked import socket_in  # noqa: E402
@@ -206,13 +206,11 @@ def it_is_protected_again(blog):
 
 
 def main():
-    images = os.environ.get("KITH_APP_IMAGES")
-    if not images:
-        raise Skipped("set KITH_APP_IMAGES to an OCI layout with the tags mariadb, redis and wordpress")
+    images = app_images.layout("mariadb", "redis", "wordpress")
     isolate_mounts()
     with tempfile.TemporaryDirectory() as backups, \
             DebianHosts(os.path.abspath(sys.argv[1]), ["bookworm"] * 6, "10.89.2",
-                        {"/mnt/backups": backups, "/srv/images": os.path.abspath(images)}) as lab:
+                        {"/mnt/backups": backups, "/srv/images": images}) as lab:
         for host in lab.hosts:
             host.add_loop_devices()
         blog = Blog(lab)

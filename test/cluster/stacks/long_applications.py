@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """WordPress and a Flask application from Compose files, each with a staging copy, through drains, failures and redeploys.
 
-KITH_APP_IMAGES is the path of an OCI layout with the tags base, postgres, redis, mariadb, wordpress and python.
+The images come from test/support/labs/app_images.py.
 """
 import concurrent.futures
 import contextlib
@@ -16,7 +16,8 @@ import urllib.parse
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import Failed, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
+import app_images  # noqa: E402
+from cluster import Failed, expect, expect_in, finish, on, story, wait  # noqa: E402
 from networked import NetworkedCluster, socket_in  # noqa: E402
 
 BLOGS = {"blog": 8080, "blog-staging": 9080}
@@ -357,11 +358,9 @@ def wrong_image_with_volume(cluster):
 
 
 def main():
-    images = os.environ.get("KITH_APP_IMAGES")
-    if not images:
-        raise Skipped("set KITH_APP_IMAGES to an OCI layout with the tags base, postgres, redis, mariadb, wordpress and python")
+    images = app_images.layout()
     with NetworkedCluster(3) as cluster:
-        cluster.images = os.path.abspath(images)
+        cluster.images = images
         cluster.start()
         cluster.wait_alive(60)
         status = story(*on(cluster, shops, blogs, own_data, unpublished_ports, drain, partition, host_dies_and_returns, all_hosts_restart,
