@@ -4,6 +4,8 @@ root=$(CDPATH='' cd -- "$(dirname -- "$0")/.." && pwd)
 
 # ccache goes by the compiler's list of headers; else it preprocesses each new file first, which costs a quarter more.
 export CCACHE_DEPEND=1
+# scripts/package then reuses the objects of build/, which differ only by the directory in their debug information.
+export CCACHE_NOHASHDIR=1
 
 say() {
     printf '%s\n' "$*"

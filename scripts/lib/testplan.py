@@ -41,10 +41,21 @@ BUILDS = {
     "build/436b2a3": ["scripts/build", "--release", "436b2a3"],
     "build/30dba99e": ["scripts/build", "--release", "30dba99e"],
     "build/fuzz": ["scripts/fuzz", "--quick", "--build-only"],
+    "build/packages": ["scripts/package"],
+    # These fill caches at a low priority. On a machine where they are skipped, the tests skip themselves too.
+    "build/hosts": ["sh", "-c", "test/cluster/long_installation.py --prepare || [ $? = 77 ]"],
+    "build/images": ["sh", "-c", "test/support/labs/app_images.py || [ $? = 77 ]"],
+}
+BUILT_AFTER = {"build/packages": "build/release", "build/hosts": "build/packages"}  # the packages reuse the release's objects
+FURTHER_BUILDS = {
+    "cluster/long_installation.py": ("build/packages", "build/hosts"),
+    "cluster/long_packages.py": ("build/packages",),
+    "cluster/stacks/long_applications.py": ("build/images",),
 }
 NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_volume_seeds"}
 # The release that each test upgrades from. The test finds its programs in a variable such as $KITH_BUILD_0_2_0.
 TEST_UPGRADES = {
+    "cluster/long_stack_upgrade.py": "0.3.0",
     "cluster/network/test_ingress.py": "0.2.0",
     "cluster/network/test_network_hosts.py": "0.2.0",
     "cluster/observability/test_logs_upgrade.py": "0.2.0",
@@ -110,7 +121,7 @@ def test_programs(suite: str, build: str) -> list[Job]:
     for found in jobs:
         found.environment = {"KITH_BUILD": os.path.join(ROOT, build), "KITH_RELEASE": os.path.join(ROOT, "build")}
     for found in in_tiers(jobs, ["long"]) if suite == "cluster" else []:
-        found.after = ("build/release",)
+        found.after = ("build/release", *FURTHER_BUILDS.get(found.name, ()))
         found.environment["KITH_POLLING"] = os.path.join(ROOT, "build/kith")
         if found.name in TEST_UPGRADES:
             provide_release(found, TEST_UPGRADES[found.name])
@@ -174,7 +185,7 @@ def durations() -> dict[str, tuple[float, float]]:
 def ready_to_run(jobs: list[Job]) -> list[Job]:
     """The tests with the builds that they need, and with their expected durations."""
     needed = {name for found in jobs for name in found.after}
-    jobs = jobs + [job(name, command) for name, command in BUILDS.items() if name in needed]
+    jobs = jobs + [job(name, command, after=BUILT_AFTER.get(name, "")) for name, command in BUILDS.items() if name in needed]
     measured = durations()
     for found in jobs:
         found.seconds, found.cpu_seconds = measured.get(found.name, UNMEASURED.get(suite_of(found.name), UNMEASURED_DEFAULT))

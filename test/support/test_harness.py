@@ -165,6 +165,11 @@ class Selection(unittest.TestCase):
     def test_the_plan_names_only_tests_that_exist(self):
         self.assertLessEqual(testplan.USE_MESH_ADDRESSES | testplan.NEED_RELEASE | set(testplan.TEST_UPGRADES), self.names("quick", "long"))
 
+    def test_a_single_test_gets_all_of_its_builds(self):
+        for name in [*testplan.FURTHER_BUILDS, "cluster/long_stack_upgrade.py"]:
+            jobs = testplan.ready_to_run(suites.select([name], ["cluster"], "build-test"))
+            self.assertLessEqual({build for job in jobs for build in job.after}, {job.name for job in jobs})
+
     def test_the_quick_tier_needs_no_further_build(self):
         self.assertEqual([test.name for test in suites.select([], self.SUITES, "build-test") if test.after], [])
 

@@ -65,6 +65,15 @@ def run(*argv: Any, **options: Any) -> str:
     return str(done.stdout)
 
 
+def built_packages() -> dict[str, pathlib.Path]:
+    """This architecture's packages in $KITH_PACKAGES or build/packages, by name."""
+    directory = pathlib.Path(os.environ.get("KITH_PACKAGES") or os.path.join(ROOT, "build/packages")).resolve()
+    found = {path.name.partition("_")[0]: path for path in directory.glob("*_%s.deb" % run("dpkg", "--print-architecture").strip())}
+    if "kith" not in found:
+        raise Failed("%s has no kith package: run scripts/package" % directory)
+    return found
+
+
 def cached(name: str, recipe: object, make: Callable[[pathlib.Path], object]) -> pathlib.Path:
     path = CACHE / ("%s-%s" % (name, hashlib.sha256(repr(recipe).encode()).hexdigest()[:12]))
     CACHE.mkdir(parents=True, exist_ok=True)
@@ -84,19 +93,19 @@ def bare_root(suite: str, preinstalled: str = "") -> pathlib.Path:
     return cached("root-" + suite, names, lambda new: run("mmdebstrap", "--variant=apt", "--include=" + names, suite, new))
 
 
-def repository(suite: str, package: str) -> pathlib.Path:
-    """What the package depends on and recommends, as a source for apt."""
+def repository(suite: str, package: str, preinstalled: str = "") -> pathlib.Path:
+    """What the package depends on and recommends, and the hosts lack, as a source for apt."""
     fields = run("dpkg-deb", "--show", "--showformat=${Depends}, ${Recommends}", package)
     names = re.sub(r" \(.*?\)", "", fields)
 
     def make(new: pathlib.Path) -> None:
         run(os.path.join(ROOT, "scripts/lib/download-debs"), new, suite, run("dpkg", "--print-architecture").strip(),
-            bare_root(suite) / "var/lib/dpkg/status", names)
+            bare_root(suite, preinstalled) / "var/lib/dpkg/status", names)
         for path in new.glob("*%*"):
             path.rename(new / path.name.replace("%", "_"))  # apt would read the escape of an epoch as that of a URL
         (new / "Packages").write_text(run("dpkg-scanpackages", ".", cwd=new), encoding="utf-8")
 
-    return cached("packages-" + suite, (BASE, names), make)
+    return cached("packages-" + suite, (BASE, preinstalled, names), make)
 
 
 class Host:
@@ -131,7 +140,8 @@ class Host:
         self.cgroup.mkdir(parents=True)
         inner = ["unshare", "--mount", "--uts", "--ipc", "--cgroup", "--pid", "--kill-child", "sh", "-c", BOOT, "sh",
                  str(self.directory), str(bare_root(self.suite, self.lab.preinstalled)),
-                 str(repository(self.suite, self.lab.package)), *("%s:%s" % (source, target) for target, source in self.lab.mounts.items())]
+                 str(repository(self.suite, self.lab.package, self.lab.preinstalled)),
+                 *("%s:%s" % (source, target) for target, source in self.lab.mounts.items())]
         with open(self.directory / "boot.log", "wb") as log:
             self.process = subprocess.Popen(
                 ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', self.cgroup, *self.lab.network.command(self.number, inner)],

@@ -1,0 +1,62 @@
+#!/usr/bin/python3
+"""The packages in $KITH_PACKAGES, by default build/packages, have hardened programs and one version."""
+import os
+import pathlib
+import re
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
+from cluster import expect, expect_in, finish, on, story  # noqa: E402
+from debian_hosts import built_packages, run  # noqa: E402
+
+PROGRAMS = ["kithd", "kith", "kith-run", "kith-init", "kith-image", "kith-backup", "kith-profile", "kith-bus", "kith-earn"]
+# Patterns in the output of readelf.
+LINKER = {"PIE": r"Type: +DYN", "RELRO": "GNU_RELRO", "immediate binding": "BIND_NOW", "non-executable stack": r"GNU_STACK.* RW +0x"}
+COMPILER = {"stack protector": "__stack_chk_fail", "fortified functions": r"__\w+_chk@"}
+
+
+def missing_protections(path):
+    """A stripped static program has no symbols. It is compiled with the same flags as the others."""
+    text = run("readelf", "--wide", "--file-header", "--segments", "--dynamic", "--dyn-syms", path, env={**os.environ, "LC_ALL": "C"})
+    wanted = LINKER | COMPILER if "(NEEDED)" in text else LINKER
+    return [name for name, pattern in wanted.items() if not re.search(pattern, text)]
+
+
+def binaries(tree):
+    return {path.name: path for path in tree.rglob("*") if path.is_file() and path.read_bytes().startswith(b"\x7fELF")}
+
+
+def all_are_hardened(tree):
+    """Every program and shared library is hardened."""
+    found = binaries(tree)
+    for name in [*PROGRAMS, "libkith.so"]:
+        expect_in("the binaries", name, list(found))
+    expect("missing protections", {name: missing for name, path in found.items() if (missing := missing_protections(path))}, {})
+
+
+def a_plain_program_is_noticed():
+    """The control: a program without these flags fails every check."""
+    with tempfile.TemporaryDirectory() as directory:
+        run("gcc", "-xc", "-", "-no-pie", "-Wl,-z,norelro,-z,lazy,-z,execstack", input="int main(void) { return 0; }", cwd=directory)
+        expect("missing protections", missing_protections(directory + "/a.out"), [*LINKER, *COMPILER])
+
+
+def versions_agree(tree):
+    """The programs print the version of their packages."""
+    found = binaries(tree)
+    packaged = {run("dpkg-deb", "--field", path, "Version").strip() for path in built_packages().values()}
+    for name in set(PROGRAMS) - {"kith-init"}:
+        expect("the version of " + name, {run(found[name], "--version").split()[1]}, packaged)
+
+
+def main():
+    with tempfile.TemporaryDirectory() as tree:
+        for path in built_packages().values():
+            run("dpkg-deb", "--extract", path, tree)
+        return story(a_plain_program_is_noticed, *on(pathlib.Path(tree), all_are_hardened, versions_agree), independent=True)
+
+
+if __name__ == "__main__":
+    finish(main)
