@@ -3884,6 +3884,18 @@ paths:
       security:
       - token: []
       - consul: []
+  /status:
+    get:
+      operationId: status
+      tags: [members]
+      summary: List the problems of the cluster, as far as the caller may see them. The HTTP status is 200 even if there are some.
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Status'}
+        default: {$ref: '#/components/responses/Error'}
   /stop:
     post:
       operationId: stopAll
@@ -4932,6 +4944,28 @@ components:
       required: [id, name, cluster, version, incarnation, members_alive, members_known, uptime_ms, rows, digest, clock_ahead, clock_off_ms, counters,
         topics]
       additionalProperties: false
+    Status:
+      type: object
+      properties:
+        ok: {type: boolean, description: No check has failed.}
+        problems: {type: integer}
+        warnings: {type: integer}
+        checks:
+          type: array
+          items: {$ref: '#/components/schemas/Finding'}
+      required: [ok, problems, warnings, checks]
+      additionalProperties: false
+    Finding:
+      type: object
+      properties:
+        check: {type: string}
+        result: {type: string, enum: [ok, skipped, warning, failed]}
+        text: {type: string}
+        advice: {type: string}
+        subject: {type: string, description: 'The name of the host, service or volume. May be empty.'}
+        duplicate: {type: boolean, description: An alert for the problem of another finding. It is not counted.}
+      required: [check, result, text, advice, subject, duplicate]
+      additionalProperties: false
     Counters:
       type: object
       description: The host's counters by name. See docs/reference/metrics.md.
@@ -4965,6 +4999,9 @@ components:
         held:
           type: array
           items: {type: string}
+        condition:
+          type: string
+          description: One of healthy, completed, stopping, stopped, removing, degraded, down, misplaced, blocked, failed and scaled_to_zero.
         problem: {type: string, description: Why it is not at its count.}
         runs_in: {type: string, description: 'The cluster in which it is active, while this cluster is the standby.'}
         registered: {type: integer, description: The number of its instances that Kith did not start.}

@@ -695,6 +695,7 @@ def the_audit_log_is_read_in_pages(cluster):
     expect("too little", call(peer, "POST", "/audit/on?size_bytes=1")[0] // 100, 4)
     expect("on", call(peer, "POST", "/audit/on?size_bytes=1000000")[0], 200)
     expect("as kith shows it", get(peer, "/audit/status"), peer.ask("audit", "status"))
+    expect("the first check of the status", get(peer, "/status")["checks"][0]["check"], "hosts")
     expect("off", call(peer, "POST", "/audit/off")[0], 200)
     page = get(peer, "/audit?newest=1")
     older = get(peer, "/audit?newest=1&" + page["next"])

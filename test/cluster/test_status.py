@@ -9,7 +9,9 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 from addresses import loopback_net  # noqa: E402
+from api_client import kith_as, owner_token, request  # noqa: E402
 from cluster import Cluster, expect, expect_in, finish, on, story, wait  # noqa: E402
 from web import get  # noqa: E402
 
@@ -70,6 +72,22 @@ def a_crashing_service_is_named(cluster):
     kith(cluster, "apply", "-", given=BROKEN.encode())
     wait("the problem", lambda: "`kith why broken`" in findings(cluster, "status")["services"], 30)
     kith(cluster, "rm", "broken", "--wait")
+
+
+def the_http_route_reports_the_same(cluster):
+    """That includes failing registrations. A limited token gets only what it may see."""
+    peer = cluster.peers[0]
+    for name in ("ours", "theirs"):
+        body = json.dumps({"Name": name, "Check": {"TTL": "1h", "Status": "critical"}}).encode()
+        expect("registered", request(peer, "PUT", "/v1/agent/service/register", owner_token(peer), body).status, 200)
+    kith(cluster, "role", "apply", "-", given=b"{role: team, rules: [{may: see, on: 'service:ours'}, {may: see, on: 'agent:*'}]}")
+    limited = peer.kith("token", "create", "team", "--role", "team").strip()
+    wait("the token", lambda: request(peer, "GET", "/api/v1/whoami", limited).status == 200, 30)
+    for token, subjects in ((None, ["ours", "theirs"]), (limited, ["ours"])):
+        texts = request(peer, "GET", "/api/v1/status", token).text, kith_as(peer, token, "status", "-o", "json").stdout
+        route, command = ([c for c in json.loads(text)["checks"] if c["result"] != "skipped"] for text in texts)
+        expect("the route's findings", route, command)
+        expect("what is reported", sorted(c["subject"] for c in route if c["result"] != "ok"), subjects)
 
 
 def keys_are_those_of_the_http_api(cluster):
@@ -142,6 +160,7 @@ def main():
     with Cluster(3, net=NET) as cluster:
         cluster.start().wait_alive(60)
         return story(*on(cluster, a_healthy_cluster_has_no_problems, a_crashing_service_is_named, keys_are_those_of_the_http_api,
+                         the_http_route_reports_the_same,
                          errors_have_codes, the_doctor_checks_a_new_host, a_restarting_host_is_not_called_dead, lost_hosts_are_found))
 
 

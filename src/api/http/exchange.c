@@ -450,7 +450,7 @@ void exchange_take(struct exchange *x, enum wire_kind kind, struct bytes payload
         answer_error(x, 504, "timeout",
                      "the daemon did not respond in time: the change may have been applied, so "
                      "check before you retry");
-    else if (kind == WIRE_FAILED)
+    else if (kind == WIRE_FAILED && !x->handles_failed)
         answer_failed(x, payload);
     else
         take(x, kind, payload);

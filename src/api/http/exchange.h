@@ -154,6 +154,7 @@ struct exchange {
     enum bearer_problem problem; /* with the token that it came with */
     bool stray;                  /* that is neither known nor one of Kith's */
     bool unsifted;               /* the peer's answer is for the handler, and not shown as it is */
+    bool handles_failed;         /* `answered` also gets a `failed` response */
     bool from_here;              /* from a process of this host */
     bool secure;                 /* by TLS */
     bool upgrades;               /* it asks for a WebSocket */

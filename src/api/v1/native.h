@@ -10,6 +10,7 @@
 
 /* Reads of the directory. Of lists, part can be asked for: pick.h. Members with `full` are what the peer says of them,
  * with load and distance. */
+void native_status(struct exchange *x);
 void native_members(struct exchange *x);
 /* All endpoints of a service, those that fail too; with `passing` only those that do not, with `tag` those that have
  * all of these, with `near` the nearest first. 404 for a service that is not known. */

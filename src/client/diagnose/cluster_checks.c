@@ -31,6 +31,15 @@ static void check_host(struct findings *f, const struct member_info *m)
             f, FINDING_WARNING, "hosts",
             FINDINGS_ADVICE(f, "`kith undrain " BYTES_FMT "` uses it again.", BYTES_ARG(m->name)),
             BYTES_FMT " is drained", BYTES_ARG(m->name));
+    else if (m->rests_ms)
+        findings_add(f, FINDING_WARNING, "hosts",
+                     FINDINGS_ADVICE(
+                         f, "It had too many failures. `kith undrain " BYTES_FMT "` uses it again.",
+                         BYTES_ARG(m->name)),
+                     BYTES_FMT " is quarantined", BYTES_ARG(m->name));
+    else
+        return;
+    findings_set_subject(f, m->name, m->state == MEMBER_STATE_DEAD ? "host-gone" : NULL);
 }
 
 static void check_hosts(struct findings *f, const void *response, int64_t now_ms)
@@ -47,6 +56,11 @@ static void check_hosts(struct findings *f, const void *response, int64_t now_ms
         known++;
         alive += m->state == MEMBER_STATE_ALIVE;
         check_host(f, m);
+    }
+    if (all->filtered) {
+        findings_add(f, FINDING_SKIPPED, "quorum", NULL,
+                     "you lack the permission to see all hosts");
+        return;
     }
     if (all->members_n == 0) {
         findings_add(f, FINDING_FAILED, "hosts",
@@ -67,27 +81,69 @@ static void check_hosts(struct findings *f, const void *response, int64_t now_ms
     else
         findings_add(f, FINDING_WARNING, "quorum", "Try again in a few seconds.",
                      "no voters are known yet");
+    findings_set_subject(f, (struct bytes){0}, "no-majority");
+}
+
+static bool is_failing(const struct service_info *s)
+{
+    switch (s->condition) {
+    case SERVICE_CONDITION_DEGRADED:
+    case SERVICE_CONDITION_DOWN:
+    case SERVICE_CONDITION_MISPLACED:
+    case SERVICE_CONDITION_BLOCKED:
+        return true;
+    default: /* a daemon of another release may only describe the problem */
+        return s->problem.len && s->desired != DESIRED_STOPPED;
+    }
+}
+
+static void check_service(struct findings *f, const struct service_info *s)
+{
+    const char *name = arena_str(&f->mem, s->name), *rule = NULL;
+
+    if (ulid_is_zero(&s->id)) {
+        findings_add(f, FINDING_WARNING, "services",
+                     "Kith does not run this service. Check its processes and their health checks.",
+                     "%s has %u of %u registered endpoints healthy", name, s->healthy,
+                     s->registered);
+    } else if (s->condition == SERVICE_CONDITION_REMOVING) {
+        findings_add(f, FINDING_WARNING, "services",
+                     FINDINGS_ADVICE(f, "If this lasts, see `kith why %s`.", name),
+                     "%s is being removed", name);
+    } else if (s->condition == SERVICE_CONDITION_SCALED_TO_ZERO) {
+        findings_add(f, FINDING_WARNING, "services",
+                     FINDINGS_ADVICE(f, "`kith scale %s 1` starts it.", name),
+                     "%s is scaled to 0, but other services need it", name);
+    } else if (s->condition == SERVICE_CONDITION_FAILED) {
+        findings_add(f, FINDING_WARNING, "services",
+                     FINDINGS_ADVICE(f, "See `kith jobs %s`.", name), "%s: its last run failed",
+                     name);
+        rule = "job-failed";
+    } else if (is_failing(s)) {
+        findings_add(f, FINDING_FAILED, "services",
+                     FINDINGS_ADVICE(f, "See `kith why %s` and `kith logs %s`.", name, name),
+                     "%s has %u of %u healthy: " BYTES_FMT, name, s->healthy, s->count,
+                     BYTES_ARG(s->problem));
+        rule = s->condition == SERVICE_CONDITION_BLOCKED ? "job-failed" : "service-short";
+    } else {
+        return;
+    }
+    findings_set_subject(f, s->name, rule);
 }
 
 static void check_services(struct findings *f, const void *response, int64_t now_ms)
 {
     (void)now_ms;
     const struct services *all = response;
-    uint32_t before = f->failures, stopped = 0;
+    uint32_t before = f->count, stopped = 0;
 
     for (uint32_t i = 0; i < all->services_n; i++) {
         const struct service_info *s = &all->services[i];
 
         stopped += s->desired == DESIRED_STOPPED;
-        if (s->problem.len && s->desired != DESIRED_STOPPED && !s->runs_in.len)
-            findings_add(
-                f, FINDING_FAILED, "services",
-                FINDINGS_ADVICE(f, "See `kith why " BYTES_FMT "` and `kith logs " BYTES_FMT "`.",
-                                BYTES_ARG(s->name), BYTES_ARG(s->name)),
-                BYTES_FMT " has %u of %u healthy: " BYTES_FMT, BYTES_ARG(s->name), s->healthy,
-                s->count, BYTES_ARG(s->problem));
+        check_service(f, s);
     }
-    if (f->failures == before)
+    if (f->count == before)
         findings_add(f, FINDING_OK, "services", NULL, "%u without problems, %u stopped",
                      all->services_n - stopped, stopped);
 }
@@ -112,6 +168,11 @@ static void check_volumes(struct findings *f, const void *response, int64_t now_
                          "Bring the host back, or see `kith volume move --help`.",
                          BYTES_FMT " is on " BYTES_FMT ", which is %s", BYTES_ARG(v->name),
                          BYTES_ARG(v->host), member_state_name(v->host_state));
+        else
+            continue;
+        findings_set_subject(f, v->name,
+                             v->host_state == MEMBER_STATE_ALIVE ? "volume-degraded"
+                                                                 : "volume-unavailable");
     }
     if (unprotected)
         findings_add(
@@ -134,13 +195,16 @@ static void check_backups(struct findings *f, const void *response, int64_t now_
                       b->state == BACKUP_STATE_UNAVAILABLE;
 
         current += !failed && b->saved_ms;
-        if (failed || !b->saved_ms)
-            findings_add(f, failed ? FINDING_FAILED : FINDING_WARNING, "backups",
-                         FINDINGS_ADVICE(f, "See `kith backups " BYTES_FMT " -o wide`.",
-                                         BYTES_ARG(b->service)),
-                         BYTES_FMT "/" BYTES_FMT ": %s%s" BYTES_FMT, BYTES_ARG(b->service),
-                         BYTES_ARG(b->slot), failed ? backup_state_name(b->state) : "no backup yet",
-                         b->message.len ? ": " : "", BYTES_ARG(b->message));
+        if (!failed && b->saved_ms)
+            continue;
+        findings_add(
+            f, failed ? FINDING_FAILED : FINDING_WARNING, "backups",
+            FINDINGS_ADVICE(f, "See `kith backups " BYTES_FMT " -o wide`.", BYTES_ARG(b->service)),
+            BYTES_FMT "/" BYTES_FMT ": %s%s" BYTES_FMT, BYTES_ARG(b->service), BYTES_ARG(b->slot),
+            failed ? backup_state_name(b->state) : "no backup yet", b->message.len ? ": " : "",
+            BYTES_ARG(b->message));
+        findings_set_subject(f, b->service,
+                             b->state == BACKUP_STATE_FAILED ? "backup-failed" : "backup-overdue");
     }
     if (current && current == all->backups_n)
         findings_add(f, FINDING_OK, "backups", NULL, "%u up to date", current);
@@ -188,7 +252,7 @@ static void check_telemetry(struct findings *f, const void *response, int64_t no
                          BYTES_FMT " has not reported on %s", BYTES_ARG(e->host),
                          telemetry_sink_name(e->sink));
     }
-    if (f->failures + f->warnings == before)
+    if (all->exports_n && f->failures + f->warnings == before)
         findings_add(f, FINDING_OK, "telemetry", NULL, "no export is failing");
 }
 
@@ -204,6 +268,7 @@ static void check_alerts(struct findings *f, const void *response, int64_t now_m
         findings_add(f, critical ? FINDING_FAILED : FINDING_WARNING, "alerts",
                      arena_str(&f->mem, a->advice), BYTES_FMT "%s: " BYTES_FMT, BYTES_ARG(a->rule),
                      a->silenced_ms ? " (silenced)" : "", BYTES_ARG(a->text));
+        findings_match_alert(f, a->subject, a->rule);
     }
     if (all->more)
         findings_add(f, FINDING_WARNING, "alerts", NULL, "%u more are firing", all->more);
@@ -212,7 +277,7 @@ static void check_alerts(struct findings *f, const void *response, int64_t now_m
 }
 
 static const struct get_members members_request = {.all = true};
-static const struct get_services services_request;
+static const struct get_services services_request = {.failing_registered = true};
 static const struct get_volumes volumes_request;
 static const struct get_backups backups_request;
 static const struct get_certificates certificates_request;

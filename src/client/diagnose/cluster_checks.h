@@ -3,6 +3,8 @@
 /*
  * The checks of `kith status`: everything that can be wrong in a cluster, with the next step for each problem. Each
  * check evaluates the response to one request, which the caller sends.
+ *
+ * GET /api/v1/status runs the same checks, and the dashboard shows its result.
  */
 #include "client/diagnose/findings.h"
 #include "core/wire/gen/client.h"

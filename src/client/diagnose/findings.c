@@ -46,6 +46,25 @@ void findings_add(struct findings *f, enum finding_level level, const char *chec
     buf_deinit(&text);
 }
 
+void findings_set_subject(struct findings *f, struct bytes subject, const char *rule)
+{
+    f->items[f->count - 1].subject = copy_text(f, subject);
+    f->items[f->count - 1].rule = rule;
+}
+
+void findings_match_alert(struct findings *f, struct bytes subject, struct bytes rule)
+{
+    struct finding *alert = &f->items[f->count - 1];
+
+    findings_set_subject(f, subject, /* rule= */ NULL);
+    for (const struct finding *one = f->items; one < alert && !alert->duplicate; one++)
+        alert->duplicate = one->rule && one->level >= alert->level &&
+                           bytes_equal_str(rule, one->rule) &&
+                           (!one->subject.len || bytes_equal(one->subject, subject));
+    f->warnings -= alert->duplicate && alert->level == FINDING_WARNING;
+    f->failures -= alert->duplicate && alert->level == FINDING_FAILED;
+}
+
 void findings_print(struct buf *out, const struct findings *f)
 {
     for (uint32_t i = 0; i < f->count; i++) {
@@ -73,10 +92,13 @@ json_t *findings_json(const struct findings *f)
     for (uint32_t i = 0; i < f->count; i++) {
         const struct finding *one = &f->items[i];
 
-        json_array_append_new(checks,
-                              json_pack("{s:s, s:s, s:o, s:o}", "check", one->check, "result",
-                                        levels[one->level], "text", view_json_text(one->text),
-                                        "advice", view_json_text(one->advice)));
+        json_array_append_new(
+            checks, json_pack("{s:s, s:s, s:o, s:o, s:o, s:b}", "check", one->check, "result",
+                              levels[one->level], "text", view_json_text(one->text), "advice",
+                              view_json_text(one->advice), "subject", view_json_text(one->subject),
+                              "duplicate", one->duplicate));
     }
-    return json_pack("{s:b, s:o}", "ok", !f->failures, "checks", checks);
+    return json_pack("{s:b, s:I, s:I, s:o}", "ok", !f->failures, "problems",
+                     (json_int_t)f->failures, "warnings", (json_int_t)f->warnings, "checks",
+                     checks);
 }

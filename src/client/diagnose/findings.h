@@ -12,6 +12,9 @@ struct finding {
     enum finding_level level;
     const char *check;
     struct bytes text, advice; /* valid UTF-8; the advice may be empty */
+    struct bytes subject;      /* the name of the host, service or volume; may be empty */
+    const char *rule; /* the default alert rule that fires if this problem lasts; NULL: none */
+    bool duplicate;   /* an alert for the problem of another finding; it is not counted */
 };
 
 struct findings {
@@ -28,6 +31,12 @@ void findings_add(struct findings *f, enum finding_level level, const char *chec
     __attribute__((format(printf, 5, 6)));
 /* Formats the argument `advice`. */
 #define FINDINGS_ADVICE(f, ...) arena_printf(&(f)->mem, __VA_ARGS__)
+
+/* Sets these fields of the last finding. `rule` is a constant or NULL. */
+void findings_set_subject(struct findings *f, struct bytes subject, const char *rule);
+/* The last finding is an alert of this rule. Marks it as a duplicate if an earlier one reports the same problem at
+ * the same or a higher level. */
+void findings_match_alert(struct findings *f, struct bytes subject, struct bytes rule);
 
 /* One or two lines for each finding, and a summary. */
 void findings_print(struct buf *out, const struct findings *f);

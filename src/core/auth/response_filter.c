@@ -139,6 +139,8 @@ bool response_filter_apply(const struct authority_subject *who, enum wire_kind k
         left_out += sift_list(who, &meshes[i], answer);
     if (kind == WIRE_SERVICES)
         left_out += hide_specs(who, answer);
+    if (kind == WIRE_MEMBER_LIST)
+        ((struct member_list *)answer)->filtered = left_out > 0;
     if (kind == WIRE_SERVICE_GRAPH && left_out)
         hide_cycles(answer);
     if (left_out)

@@ -274,6 +274,7 @@ kith_control_sources = files(
     'placement/removal.c',
     'placement/room.c',
     'placement/runs.c',
+    'placement/service_health.c',
     'placement/slot_moves.c',
     'placement/spare.c',
     'placement/surplus.c',

@@ -107,6 +107,7 @@ static const struct column service_items[] = {
     {.name = "aliases", .title = "ALIASES", .wide = true, .field = "aliases"},
     {.name = "held", .title = "HELD", .wide = true, .field = "held"},
     {.name = "registered", .title = "REGISTERED", .wide = true, .field = "registered"},
+    {.name = "condition", .field = "condition"},
     {.name = "problem", .title = "PROBLEM", .field = "problem"},
     {.name = "mesh", .field = "mesh"},
     {.name = "spec", .field = "spec"},

@@ -57,7 +57,7 @@ def what_others_need_is_missed_at_0(cluster, b):
     peer.kith("scale", "store", "0")
     open_signed_in(b, peer)
     b.sees("store is scaled to 0")
-    b.sees("api and web need it")
+    b.sees("other services need it")
     b.click("button", "Scale")
     b.click("button", "One more")
     b.click("button", "Scale to 1")
@@ -87,11 +87,14 @@ def a_peer_that_is_cut_off_does_not_have_the_others_forgotten(cluster, b):
     others = [host for host in hosts if host["name"] != peer.name]
     for dead, says, offers in ((1, "is dead", True), (2, "reaches none of the other 2 hosts", False)):
         others[dead - 1]["state"] = "dead"
+        checks = [{"check": "hosts", "result": "failed", "subject": host["name"], "text": host["name"] + " is dead", "advice": ""}
+                  for host in others[:dead]]
         b.open(ui(peer, "changes"))
         b.sees("Changes")
-        b.run("""const [hosts, ask] = [arguments[0], fetch];
-            window.fetch = (path, options) => String(path).endsWith("/members?full")
-                ? Promise.resolve(new Response(JSON.stringify(hosts))) : ask(path, options);""", hosts)
+        b.run("""const [mocks, ask] = [arguments[0], fetch];
+            window.fetch = (path, options) => mocks[path]
+                ? Promise.resolve(new Response(JSON.stringify(mocks[path]))) : ask(path, options);""",
+              {"/api/v1/members?full": hosts, "/api/v1/status": {"problems": dead, "warnings": 0, "checks": checks}})
         b.click("link", "Overview")
         b.sees(says)
         expect("offers to forget a host", "It will not come back" in b.text(), offers)

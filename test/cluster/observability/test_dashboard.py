@@ -235,7 +235,7 @@ def alerts_are_looked_after_and_silenced(cluster, b):
     open_signed_in(b, peer)
     peer.kith("alerts", "rules", path)
     eventually("the alert", lambda: "<b>api</b> is up" in b.text() and "rejoice" in b.text())
-    b.sees("1 problem needs attention")
+    b.sees("1 warning")
     b.click("button", "Acknowledge: up of api")
     b.find("field", "Your name, shown to other users").send_keys("Grace")
     b.click("button", "Acknowledge")
@@ -288,12 +288,43 @@ def roll_back_is_offered_only_after_a_bad_change(cluster, b):
     wait("its alert", lambda: [a for a in peer.ask("alerts") if a["rule"] == "job-failed"], 60)
     b.open(ui(peer))
     b.sees("the last run of job report failed")
-    b.sees("1 problem needs attention")
+    b.sees("1 warning")
     b.find("button", "Roll back")
     peer.kith("stop", "report")
     for name in ("flaky", "report"):
         peer.kith("rm", name)
     wait("no alert", lambda: not peer.ask("alerts"), 60)
+
+
+def status_dashboard_and_alerts_agree(cluster, b):
+    """A completed migration is no problem for any of them. All three report a failed migration and a failed job."""
+    peer, rules = cluster.peers[0], os.path.join(cluster.folder, "alerts.yaml")
+    with open(rules, "w", encoding="utf-8") as file:  # the default rule, without its delay
+        file.write("rules: [{name: service-short, when: service/*/missing > 0, severity: critical}]\n")
+    peer.kith("alerts", "rules", rules)
+
+    def all_report(subjects, headline):
+        def agree():
+            status = json.loads(peer.kith("status", "-o", "json", check=False).stdout)
+            found = {c["subject"]: c["text"] for c in status["checks"] if c["result"] != "ok" and not c["duplicate"]}
+            cards = b.run("return [...document.querySelectorAll('[aria-label=Problems] .what')].map((e) => e.textContent)")
+            return (set(found) == {a["subject"] for a in peer.ask("alerts")} == subjects and sorted(cards) == sorted(found.values())
+                    and get(peer, "/api/v1/status")[0] == status)
+        wait("all three to report %s" % sorted(subjects), agree, 60, poll_s=0.3)
+        b.sees(headline)
+
+    open_signed_in(b, peer)
+    apply(peer, "service: migrate\non_exit: never\nrun: {exec: [/bin/true]}\n")
+    b.sees("1 completed")
+    all_report(set(), "Everything is healthy")
+    apply(peer, "service: bad\non_exit: never\nrun: {exec: [/bin/false]}\n---\nservice: task\njob: once\nrun: {exec: [/bin/false]}\n")
+    all_report({"bad", "task"}, "1 problem needs attention, 1 warning")
+    for name in ("migrate", "bad", "task"):
+        peer.kith("rm", name)
+    all_report(set(), "Everything is healthy")
+    with open(rules, "w", encoding="utf-8") as file:
+        file.write("rules: []\n")
+    peer.kith("alerts", "rules", rules)
 
 
 def hosts_show_their_disks(cluster, b):
@@ -694,7 +725,8 @@ run: {exec: [sh, -c, "seq -f 'line %%g %s' 3000; echo paid twice; exec sleep 100
 STORY = (
     the_first_view_is_small_and_says_that_all_is_well, an_operator_finds_and_mends_by_mouse, and_by_keys_alone,
     it_speaks_to_a_screen_reader_and_stands_still, what_stays_in_sight_is_not_drawn_anew,
-    roll_back_is_offered_only_after_a_bad_change, hosts_show_their_disks, alerts_are_looked_after_and_silenced,
+    roll_back_is_offered_only_after_a_bad_change,
+    status_dashboard_and_alerts_agree, hosts_show_their_disks, alerts_are_looked_after_and_silenced,
     rules_are_changed_and_receivers_kept, an_operator_drains_a_host_by_keys_alone,
     a_specification_is_changed_with_the_difference_in_sight, an_instance_tells_how_its_checks_went, far_hosts_are_on_a_map,
     services_are_grouped_by_stack, logs_are_searched,

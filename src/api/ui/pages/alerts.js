@@ -98,7 +98,7 @@ function subject(a) {
  * Text of a rule, in which what is to be typed stands between two backquotes.
  * @param {string} text
  */
-function advised(text) {
+export function advised(text) {
     return said(text.split("`").map((part, i) => i % 2 ? h("code", null, part) : part));
 }
 
@@ -136,11 +136,6 @@ function lasting() {
 /** How many nobody looks after. */
 export function waiting() {
     return lasting().filter((a) => a.state === "open").length;
-}
-
-/** Those that nobody looks after, beside what the overview finds by itself. */
-export function openAlerts() {
-    return lasting().filter((a) => a.state === "open" && a.rule !== "host-gone" && a.rule !== "service-short");
 }
 
 /** On the overview. Nothing when there is none. */

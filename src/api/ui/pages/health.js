@@ -2,7 +2,7 @@
 
 /**
  * @typedef {{id: string, name: string, count: number, every_host: boolean, running: number, healthy: number, desired: string, coordinator_name: string,
- *     spec_id: string, held: string[], registered: number, problem: string, endpoints: number, failing: number, tags: string[], job?: Run}} Service
+ *     spec_id: string, held: string[], registered: number, condition: string, problem: string, endpoints: number, failing: number, tags: string[], job?: Run}} Service
  * @typedef {{service: string, when: string, desired: string, next: string | null, last: string | null, result: string | null, exit_status: number | null,
  *     host: string | null, started: string | null, ended: string | null, id: string | null, reason: string}} Run of a job, all null while there was none
  * @typedef {{id: string, service: string, node: string, node_name: string, node_state: string, state: string, health: string, addr: string,
@@ -34,6 +34,12 @@ export function runState(r) {
     return RUNS[r.result || ""] || {tone: "off", word: "not run yet"};
 }
 
+/**
+ * How each condition is displayed. The daemon decides which one a service has.
+ * @type {Record<string, Tone>}
+ */
+const CONDITIONS = {healthy: "good", completed: "good", stopped: "off", down: "bad", blocked: "bad", failed: "bad"};
+
 /** @param {Service} s @returns {{tone: Tone, word: string}} */
 export function serviceState(s) {
     if (!isRun(s)) {
@@ -41,13 +47,10 @@ export function serviceState(s) {
             return {tone: s.endpoints ? "wait" : "bad", word: s.endpoints ? "degraded" : "down"};
         return s.endpoints ? {tone: "good", word: "healthy"} : {tone: "off", word: "empty"};
     }
-    if (s.desired !== "running")
-        return s.running ? {tone: "wait", word: "stopping"} : {tone: "off", word: "stopped"};
-    if (s.job)
+    const condition = s.condition || "unknown"; /* absent in a cached response of an older release */
+    if (s.job && condition === "healthy")
         return runState(s.job);
-    if (s.healthy >= s.count)
-        return s.problem ? {tone: "wait", word: "healthy, with a warning"} : {tone: "good", word: "healthy"};
-    return s.healthy > 0 ? {tone: "wait", word: "degraded"} : {tone: "bad", word: "down"};
+    return {tone: CONDITIONS[condition] || "wait", word: condition.replace(/_/g, " ")};
 }
 
 /** @type {Record<string, {tone: Tone, word: string}>} */

@@ -13,7 +13,7 @@ const EVERY_MS = 60000;
 let joined = {services: null, jobs: null, all: null};
 
 /**
- * All services, each job with its last run. `whole` is false until it is known which are jobs.
+ * All services, each job with its last run.
  * @param {(happened: import("./state.js").Happened) => boolean} [about] as use() has it
  */
 export function useServices(about) {
@@ -26,7 +26,7 @@ export function useServices(about) {
             all: runs.size && services.data ? services.data.map((/** @type {Service} */ s) => runs.has(s.name) ? {...s, job: runs.get(s.name)} : s) : services.data,
         };
     }
-    return {data: joined.all, resource: services, whole: jobs.data !== null};
+    return {data: joined.all, resource: services};
 }
 
 /**

@@ -1,7 +1,7 @@
 /* The first page: whether all is well, what is not, and what to do about it. */
-import {dependents, forget, restart, rollBack, runNow, scale, undrain} from "./actions.js";
-import {alerts, openAlerts} from "./alerts.js";
-import {authorOf, commandState, cutOff, hostState, isRun, saidOf, serviceState} from "./health.js";
+import {forget, restart, rollBack, runNow, scale, undrain} from "./actions.js";
+import {advised, alerts} from "./alerts.js";
+import {authorOf, commandState, cutOff, hostState, saidOf, serviceState} from "./health.js";
 import {ending, useServices} from "./jobs.js";
 import {button, empty, hostLink, icon, link, missing, panel, said, serviceLink, state, when} from "./parts.js";
 import {openSignIn} from "./sign.js";
@@ -10,31 +10,15 @@ import {h} from "./view.js";
 import {count, list} from "./words.js";
 
 /** @typedef {import("./health.js").Service} Service */
-/** @typedef {import("./health.js").Instance} Instance */
+/** @typedef {{check: string, result: string, subject: string, text: string, advice: string}} Finding */
+/** @typedef {{problems: number, warnings: number, checks: Finding[]}} Status */
 /** @typedef {import("./health.js").Member} Member */
 /** @typedef {import("./health.js").Command} Command */
 /** @typedef {{key: string, tone: import("./parts.js").Tone, what: import("./view.js").Child, why: import("./view.js").Child, mend: import("./view.js").Child[]}} Problem */
 
-const EXPLAINED = 6; /* services whose instances are asked why */
+const ROLLBACK_CHECKS = 6; /* problems for which the service's versions are fetched */
 const SHOWN = 30;
-
-/**
- * Why it is not well, as one of its instances says.
- * @param {Service} s
- * @param {boolean} asks
- */
-function reason(s, asks) {
-    if (s.problem)
-        return said(s.problem);
-    if (s.job)
-        return [ending(s.job), s.job.host ? [" on ", said(s.job.host)] : null, s.job.last ? [", ", when(s.job.last)] : null];
-    if (!asks || !isRun(s))
-        return null;
-    /** @type {Instance[]} */
-    const instances = use(`/instances?service=${encodeURIComponent(s.name)}`, (e) => e.subject === s.name).data || [];
-    const bad = instances.find((i) => i.state !== "running" && i.reason);
-    return bad ? ["on ", said(bad.node_name), ": ", said(bad.reason)] : null;
-}
+const STATUS_EVERY_MS = 10000; /* some problems, such as an overdue backup, begin without an event */
 
 /**
  * Whether a change is the likely cause: the current version has never worked, and the one before it did.
@@ -56,116 +40,76 @@ function brokenByChange(s) {
     return since[0]?.result === "failed" && !since.some((r) => r.result === "ok") && runs[since.length]?.result === "ok";
 }
 
-/** @param {Service[]} services those that are not healthy, the worst first */
-function unhealthy(services) {
-    return services.filter((s) => ["bad", "wait"].includes(serviceState(s).tone) && (s.desired === "running" || !isRun(s)))
-        .sort((a, b) => Number(serviceState(b).tone === "bad") - Number(serviceState(a).tone === "bad"));
+/** @param {Service} s @param {boolean} checkRollback */
+function serviceButtons(s, checkRollback) {
+    const mayRun = s.desired === "running" && allowed("run", "service:" + s.name);
+    if (mayRun && s.condition === "scaled_to_zero")
+        return [button("Scale", () => void scale(s), {class: "main"})];
+    const back = mayRun && checkRollback && brokenByChange(s);
+    return [
+        link("services/" + encodeURIComponent(s.name), "Find out why", {class: "button" + (back ? "" : " main")}),
+        back ? button("Roll back", () => void rollBack(s), {class: "main"}) : null,
+        !mayRun ? null : s.job ? button("Run now", () => runNow(s)) : button("Restart", () => void restart(s)),
+    ];
 }
 
-/** @param {Service[]} services @returns {Problem[]} */
-function ofServices(services) {
-    return services.map((s, at) => {
-        const {tone} = serviceState(s);
-        const back = at < EXPLAINED && isRun(s) && brokenByChange(s);
-        return {
-            key: "service " + s.name,
-            tone,
-            what: s.job ? [serviceLink(s.name), s.job.result === "waits" ? ": its run has not started" : `: its last run ${s.job.result === "lost" ? "was lost with its host" : "failed"}`] : isRun(s) ? [serviceLink(s.name), ` has ${s.healthy} of ${count(s.count, "healthy instance")}`]
-                : [serviceLink(s.name), `: ${count(s.failing, "registered endpoint fails", "registered endpoints fail")}`],
-            why: reason(s, at < EXPLAINED),
-            mend: [
-                link("services/" + encodeURIComponent(s.name), "Find out why", {class: "button" + (back ? "" : " main")}),
-                ...!allowed("run", "service:" + s.name) ? [] : [
-                    back ? button("Roll back", () => void rollBack(s), {class: "main"}) : null,
-                    s.job ? button("Run now", () => runNow(s)) : isRun(s) ? button("Restart", () => void restart(s)) : null,
-                ],
-            ],
-        };
-    });
+/** @param {Member} m */
+function hostButtons(m) {
+    if (m.state === "dead")
+        return [button("It will not come back", () => forget(m))];
+    return m.drained || m.rests_until ? [button("Undrain", () => undrain(m))] : [];
 }
 
 /**
- * Those without any instance, as it is wanted, that others need nevertheless.
- * @param {Service[]} services
- * @returns {Problem[]}
+ * Adds links and buttons to a finding of `kith status`.
+ * @param {Finding} f @param {number} position @param {Service[]} services @param {Member[]} members
+ * @returns {Problem}
  */
-function ofNone(services) {
-    const none = services.filter((s) => s.desired === "running" && s.count === 0 && !s.every_host && !s.job && !s.endpoints);
-    const graph = none.length ? use("/graph", (e) => !e.what.startsWith("instance")).data : null;
-    return none.map((s) => ({s, needed: dependents(graph, s.name)})).filter(({needed}) => needed.length).slice(0, SHOWN).map(({s, needed}) => ({
-        key: "none " + s.name, tone: "wait", what: [serviceLink(s.name), " is scaled to 0"],
-        why: [said(list(needed)), needed.length === 1 ? " needs it, and does not find it." : " need it, and do not find it."],
-        mend: [button("Scale", () => void scale(s), {class: "main"})],
-    }));
+function toProblem(f, position, services, members) {
+    const service = f.check === "services" ? services.find((s) => s.name === f.subject) : null;
+    const host = f.check === "hosts" ? members.find((m) => m.name === f.subject && m.state !== "left") : null;
+    const subject = service ? serviceLink(f.subject) : host ? hostLink(f.subject) : null;
+    /** @type {Problem} */
+    const problem = {
+        key: `${f.check} ${service ? f.subject : position}`,
+        tone: f.result === "failed" ? "bad" : "wait",
+        what: subject && f.text.startsWith(f.subject) ? [subject, said(f.text.slice(f.subject.length))] : said(`${f.check}: ${f.text}`),
+        why: service?.job && !service.problem && ending(service.job) || advised(f.advice),
+        mend: service ? serviceButtons(service, position < ROLLBACK_CHECKS) : host ? hostButtons(host) : [],
+    };
+    /* A partitioned host must not suggest forgetting the others. */
+    return host?.state === "dead" && cutOff(members, session.name) ? {...problem, why: null, mend: []} : problem;
 }
 
-/** @param {Member[]} members @returns {Problem[]} */
-function ofHosts(members) {
-    /** @type {Problem[]} */
-    const found = [];
+/** @param {Member[]} members */
+function partitionBanner(members) {
     const cut = cutOff(members, session.name);
-    if (cut) {
-        found.push({
-            key: "cut off", tone: "bad",
-            what: [hostLink(session.name), cut.reached ? ` reaches only ${cut.reached} of the other ${cut.others} hosts` : ` reaches none of the other ${cut.others} hosts`],
-            why: "This host is probably partitioned from the others: check its network. They continue without it, and their data on this page is stale. Open the dashboard of another host.",
-            mend: [link("hosts", "See the hosts", {class: "button"})],
-        });
-    }
-    for (const m of members) {
-        const {tone, word} = hostState(m.state);
-        if (m.state === "dead" && cut)
-            continue;
-        if (tone === "bad" || tone === "wait") {
-            found.push({
-                key: "host " + m.id, tone, what: [hostLink(m.name), " is " + word],
-                why: m.state === "dead" ? "Its instances were started on other hosts. When it comes back, it rejoins automatically." : "No action is needed yet.",
-                mend: m.state === "dead" ? [button("It will not come back", () => forget(m))] : [],
-            });
-        } else if (m.drained) {
-            found.push({
-                key: "drained " + m.id, tone: "off", what: [hostLink(m.name), " is drained"], why: "Nothing new is placed there.",
-                mend: [button("Undrain", () => undrain(m))],
-            });
-        } else if (m.rests_until) {
-            found.push({
-                key: "rests " + m.id, tone: "off", what: [hostLink(m.name), " is quarantined"],
-                why: "It had too many failures. For a while it gets only instances that no other host can run.",
-                mend: [button("Undrain", () => undrain(m))],
-            });
-        }
-    }
-    return found;
+    return cut && h("p", {class: "banner"}, said(session.name), ` reaches ${cut.reached ? "only " + cut.reached : "none"} of the other ${cut.others} hosts. `,
+        "It is probably partitioned: check its network. The data on this page is stale, so open the dashboard of another host.");
 }
 
-/**
- * The severity of each thing that needs attention. An alert that repeats a problem of this page is not counted again.
- * @param {Array<Pick<Problem, "key" | "tone">>} problems
- */
-function needAttention(problems) {
-    const urgent = problems.filter((p) => p.tone === "bad" || p.tone === "wait");
-    const keys = new Set(urgent.map((p) => p.key));
-    const repeats = (/** @type {import("./alerts.js").Alert} */ a) => a.rule === "no-majority" ? keys.has("cut off")
-        : ["job-failed", "no-room", "not-mended"].includes(a.rule) && a.series.startsWith("service/") && keys.has("service " + a.subject);
-    return [...urgent.map((p) => p.tone), ...openAlerts().filter((a) => !repeats(a)).map((a) => a.severity === "critical" ? "bad" : "wait")];
+/** @param {Status} status */
+function headline({problems, warnings}) {
+    return [problems && `${count(problems, "problem needs", "problems need")} attention`, warnings && count(warnings, "warning")]
+        .filter(Boolean).join(", ") || "Everything is healthy";
 }
 
-/** @param {string[]} tones @param {Service[]} services @param {Member[]} members */
-function verdict(tones, services, members) {
-    const worst = tones.includes("bad") ? "bad" : tones.length ? "wait" : "good";
+/** @param {Status} status @param {Service[]} services @param {Member[]} members */
+function verdict(status, services, members) {
+    const worst = status.problems ? "bad" : status.warnings ? "wait" : "good";
     const run = services.filter((s) => s.desired === "running");
     const alive = members.filter((m) => m.state === "alive").length;
     return h("section", {class: "verdict " + worst},
         icon(worst === "good" ? "good" : "bad"),
         h("div", null,
-            h("h1", {tabindex: "-1"}, worst === "good" ? "Everything is healthy" : `${count(tones.length, "problem needs", "problems need")} attention`),
+            h("h1", {tabindex: "-1"}, headline(status)),
             h("p", null, `${count(alive, "host")} ${alive === 1 ? "runs" : "run"} ${count(run.reduce((sum, s) => sum + s.running, 0), "instance")} of ${
                 count(run.length, "service")}.`)));
 }
 
 /** @param {Problem} p */
 function card(p) {
-    return h("li", {key: p.key, class: "problem-card " + p.tone}, icon(p.tone === "off" ? "off" : "bad"),
+    return h("li", {key: p.key, class: "problem-card " + p.tone}, icon("bad"),
         h("div", {class: "told"}, h("p", {class: "what"}, p.what), p.why ? h("p", {class: "why"}, p.why) : null),
         h("div", {class: "buttons"}, p.mend));
 }
@@ -201,22 +145,26 @@ export function overview() {
     const services = useServices();
     const members = use("/members?full", (e) => e.what.startsWith("member") || e.what === "command");
     const commands = use("/commands", (e) => e.what === "command");
-    if (!services.data || !members.data) {
-        const waits = services.data ? members : services.resource;
+    const status = use("/status", undefined, STATUS_EVERY_MS);
+    const all = services.data;
+    if (!all || !members.data || !status.data) {
+        const waits = !all ? services.resource : members.data ? status : members;
         return {title: "Overview", content: [h("h1", {tabindex: "-1"}, "Overview"), missing(waits, openSignIn)]};
     }
     const done = commands.data || [];
-    const failing = unhealthy(services.data);
-    const problems = [...ofServices(failing.slice(0, SHOWN)), ...(services.whole ? ofNone(services.data) : []), ...ofHosts(members.data)];
-    const tones = needAttention([...problems, ...failing.slice(SHOWN).map((s) => ({key: "service " + s.name, tone: serviceState(s).tone}))]);
+    /** @type {Finding[]} Firing alerts have their own panel. */
+    const findings = ["failed", "warning"].flatMap((result) => status.data.checks.filter(
+        (/** @type {Finding} */ f) => f.result === result && !(f.check === "alerts" && f.subject)));
+    const problems = findings.slice(0, SHOWN).map((f, position) => toProblem(f, position, all, members.data));
     return {
-        title: tones.length ? `${tones.length} to look at` : "Everything is healthy",
+        title: headline(status.data),
         content: [
-            verdict(tones, services.data, members.data),
+            verdict(status.data, all, members.data),
+            partitionBanner(members.data),
             problems.length ? h("ul", {class: "problems", "aria-label": "Problems"}, problems.map(card)) : null,
-            failing.length > SHOWN ? h("p", null, link("services", count(failing.length - SHOWN, "more service is", "more services are") + " not healthy")) : null,
+            findings.length > SHOWN ? h("p", null, h("code", null, "kith status"), ` lists ${findings.length - SHOWN} more.`) : null,
             h("div", {class: "tiles"},
-                tile("services", "services", services.data.map(serviceState)),
+                tile("services", "services", all.map(serviceState)),
                 tile("hosts", "hosts", members.data.map((/** @type {Member} */ m) => hostState(m.state)))),
             alerts(),
             commands.error?.status === 403 ? null : panel("Last changes", lastChanges(done), link("changes", "All changes")),

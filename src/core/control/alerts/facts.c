@@ -12,7 +12,7 @@
 #include "core/control/endpoints/mesh_canaries.h"
 #include "core/control/placement/data_risks.h"
 #include "core/control/placement/place.h"
-#include "core/control/placement/runs.h"
+#include "core/control/placement/service_health.h"
 #include "core/control/services/bus.h"
 #include "core/control/services/bus_series.h"
 #include "core/state/state.h"
@@ -99,11 +99,10 @@ static uint32_t unplaced(const struct catalog *c, const struct service *s)
 static void tell_service(struct gathering *g, const struct catalog *c, const struct service *s)
 {
     uint32_t healthy = service_healthy(c, s), wanted = service_wanted(c, s);
-    uint32_t filled = healthy + service_finished(s, /* well= */ true);
     struct bytes name = s->row.name;
 
     tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/missing", BYTES_ARG(name)),
-         filled < wanted ? (uint64_t)ONE * (wanted - filled) : 0, FIGURE_UNIT_COUNT);
+         (uint64_t)ONE * service_health_missing(c, s), FIGURE_UNIT_COUNT);
     tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/healthy", BYTES_ARG(name)),
          (uint64_t)ONE * healthy, FIGURE_UNIT_COUNT);
     tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/wanted", BYTES_ARG(name)),
@@ -113,34 +112,10 @@ static void tell_service(struct gathering *g, const struct catalog *c, const str
              (uint64_t)ONE * unplaced(c, s), FIGURE_UNIT_COUNT);
 }
 
-/* Its last run did, or was lost with its host. */
-static bool has_failed(const struct catalog *c, const struct service *s)
-{
-    const struct instance *i;
-    int64_t last_ms = 0;
-    bool failed = false;
-
-    INSTANCES_FOREACH (i, service_instances(s)) {
-        struct arena mem = {0};
-        const struct instance_row *says = instance_says(i, &mem);
-        bool lost = instance_state_runs(says->state) && !node_lives(c, instance_node(i)) &&
-                    !node_restarts(c, instance_node(i));
-
-        if (says->run_ms > last_ms && (says->done || lost)) {
-            last_ms = says->run_ms;
-            failed = lost || says->exit_status != 0;
-        }
-        arena_deinit(&mem);
-    }
-    return failed;
-}
-
 static void tell_job(struct gathering *g, const struct catalog *c, const struct service *s)
 {
-    struct ulid holder;
-
     tell(g, arena_printf(g->mem, "service/" BYTES_FMT "/failed", BYTES_ARG(s->row.name)),
-         has_failed(c, s) || runs_wait_for_data(c, s, &holder) ? ONE : 0, FIGURE_UNIT_COUNT);
+         service_health_condition(c, s) == SERVICE_CONDITION_FAILED ? ONE : 0, FIGURE_UNIT_COUNT);
 }
 
 static void tell_trial(struct gathering *g, const struct catalog *c, const struct state *state,

@@ -5,11 +5,13 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/common/reply.h"
+#include "core/control/endpoints/endpoint_set.h"
 #include "core/control/endpoints/failover.h"
 #include "core/control/endpoints/maintenance.h"
 #include "core/control/endpoints/registration.h"
 #include "core/control/endpoints/remotes.h"
 #include "core/control/placement/place.h"
+#include "core/control/placement/service_health.h"
 #include "core/control/requests/explain.h"
 #include "core/control/requests/mesh_report.h"
 #include "core/control/services/references.h"
@@ -19,7 +21,8 @@
 
 #include <string.h>
 
-#define EVENTS_LIMIT 1000u
+#define EVENTS_LIMIT           1000u
+#define FAILING_REGISTERED_MAX 256u
 
 static void no_service(struct turn *t, const struct incoming *in, struct bytes name)
 {
@@ -70,6 +73,48 @@ static uint32_t count_registered(const struct endpoint_set *ep, const struct con
     return count;
 }
 
+static bool registration_fails(const struct endpoint_set *ep, const struct registration *r,
+                               const struct registration_row *row)
+{
+    const struct ulid *node = registration_node(r);
+
+    return row->health == ENDPOINT_HEALTH_CRITICAL ||
+           maintenance_of(ep, node, registration_id(r)) ||
+           (registrations_host_health(ep, node) == ENDPOINT_HEALTH_CRITICAL &&
+            !registration_is_foreign(row));
+}
+
+/* Lists up to FAILING_REGISTERED_MAX services that Kith does not run and that have a failing endpoint. */
+static uint32_t list_failing_registered(const struct endpoint_set *ep, const struct context *c,
+                                        struct service_info *items)
+{
+    const struct registration *first, *r;
+    struct bytes name = {0};
+    struct arena mem = {0};
+    uint32_t count = 0;
+
+    INSTANCES_FOREACH (first, &ep->registrations.services) {
+        if (bytes_equal(name, registration_service(first)))
+            continue;
+        name = registration_service(first);
+        if (!name.len || count == FAILING_REGISTERED_MAX || catalog_find(&c->catalog, name))
+            continue;
+        struct registrations_walk walk = registrations_of(ep, c, name);
+        struct service_info info = {.name = name};
+
+        while ((r = registrations_next(&walk)) != NULL) {
+            info.registered++;
+            info.healthy += !registration_fails(ep, r, registration_says(r, &mem));
+            arena_reset(&mem);
+        }
+        info.condition = info.healthy ? SERVICE_CONDITION_DEGRADED : SERVICE_CONDITION_DOWN;
+        if (info.healthy < info.registered)
+            items[count++] = info;
+    }
+    arena_deinit(&mem);
+    return count;
+}
+
 /* The cluster that runs it while this one stands by; empty: it is this one's. */
 static struct bytes runs_in(const struct turn *t, const struct service *s, struct arena *mem)
 {
@@ -98,14 +143,22 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
         .spec_id = s->row.spec,
         .version = version_last_change(t->state, &s->id).command,
         .spec = asked->service.len ? references_spec(&c->catalog, s, mem) : NULL,
+        .condition = service_health_condition(&c->catalog, s),
         .problem = explain_problem(place, c, s, tally),
         .registered = count_registered(ep, c, s->row.name),
         .runs_in = runs_in(t, s, mem),
     };
     const struct service_spec *spec = service_spec(&c->catalog, s);
 
-    if (!info->problem.len)
+    if (info->condition == SERVICE_CONDITION_SCALED_TO_ZERO && info->registered)
+        info->condition = SERVICE_CONDITION_HEALTHY;
+    if (!info->problem.len) {
         info->problem = explain_broken_rule(&c->catalog, s, tally);
+        if (info->problem.len)
+            info->condition = SERVICE_CONDITION_MISPLACED;
+    } else if (s->job && service_active(&c->catalog, s)) {
+        info->condition = SERVICE_CONDITION_BLOCKED;
+    }
     if (spec) {
         info->image = spec->container.image;
         info->digest = spec->container.digest;
@@ -143,7 +196,11 @@ void answer_services(struct endpoint_set *ep, struct place *place, const struct 
     }
     NAMES_FOREACH(n, &c->catalog)
     count++;
-    items = arena_array(&mem, count, sizeof(*items));
+    bool with_registered = request.failing_registered && !request.service.len &&
+                           count + FAILING_REGISTERED_MAX <= SERVICES_SERVICES_MAX_ITEMS;
+
+    items =
+        arena_array(&mem, count + (with_registered ? FAILING_REGISTERED_MAX : 0), sizeof(*items));
     answer.services = items;
     NAMES_FOREACH(n, &c->catalog)
     {
@@ -155,6 +212,8 @@ void answer_services(struct endpoint_set *ep, struct place *place, const struct 
         fill_service(ep, place, c, t, s, &request, &items[answer.services_n], &tally);
         answer.services_n++;
     }
+    if (with_registered)
+        answer.services_n += list_failing_registered(ep, c, items + answer.services_n);
     if (request.service.len && answer.services_n)
         items[0].mesh = mesh_told_of(mesh, c, items[0].spec, &mem);
     if (request.service.len && !answer.services_n &&
@@ -320,9 +379,7 @@ static void add_registration(const struct endpoint_set *ep, const struct registr
         .registration = says->name,
     };
 
-    if (says->health == ENDPOINT_HEALTH_CRITICAL || maintenance_of(ep, &one.node, &one.instance) ||
-        (registrations_host_health(ep, &one.node) == ENDPOINT_HEALTH_CRITICAL &&
-         !registration_is_foreign(says)))
+    if (registration_fails(ep, r, says))
         return;
     for (uint32_t k = 0; k < says->ports_n; k++) {
         items[ret->endpoints_n] = one;

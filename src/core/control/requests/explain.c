@@ -11,6 +11,7 @@
 #include "core/control/placement/place.h"
 #include "core/control/placement/regroup.h"
 #include "core/control/placement/room.h"
+#include "core/control/placement/service_health.h"
 #include "core/control/requests/find_instance.h"
 #include "core/control/requests/https_requests.h"
 #include "core/control/requests/ingress_requests.h"
@@ -196,14 +197,13 @@ struct bytes explain_problem(const struct place *place, const struct context *c,
                              const struct service *s, struct tally *tally)
 {
     struct arena *mem = tally->mem;
-    uint32_t wanted = service_wanted(&c->catalog, s);
     const struct instance *i = NULL;
     const struct placement *p;
     struct buf text = {0}, slot = {0};
 
     if (s->row.desired == DESIRED_REMOVED)
         return bytes_str("is being removed");
-    if (service_serving(&c->catalog, s) + service_finished(s, /* well= */ true) >= wanted)
+    if (!service_health_missing(&c->catalog, s))
         return s->job ? explain_job(&c->catalog, s, tally) : (struct bytes){0};
     p = bad_slot(c, s, &i);
     if (!p) {

@@ -1,4 +1,5 @@
 #include "client/diagnose/cluster_checks.h"
+#include "core/wire/gen/alert.h"
 #include "core/wire/gen/telemetry.h"
 
 #include <string.h>
@@ -90,6 +91,27 @@ static void a_host_without_members_has_not_joined(void **state)
     findings_deinit(&f);
 }
 
+static void a_problem_and_its_alert_count_once(void **state)
+{
+    (void)state;
+    /* Without a condition, as release 0.3.0 sends it. */
+    struct service_info web = {
+        .id = {{1}}, .name = bytes_str("web"), .problem = bytes_str("exited")};
+    struct alert_info alerts[] = {{.rule = bytes_str("service-short"),
+                                   .subject = web.name,
+                                   .severity = ALERT_SEVERITY_CRITICAL},
+                                  {.rule = bytes_str("service-short"),
+                                   .subject = bytes_str("db"),
+                                   .severity = ALERT_SEVERITY_CRITICAL}};
+    struct findings f = {0};
+
+    check_named("services")->evaluate(&f, &(struct services){.services = &web, .services_n = 1}, 0);
+    check_named("alerts")->evaluate(&f, &(struct alert_list){.alerts = alerts, .alerts_n = 2}, 0);
+    assert_true(f.items[1].duplicate && !f.items[2].duplicate);
+    assert_int_equal(f.failures, 2);
+    findings_deinit(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -97,6 +119,7 @@ int main(void)
         cmocka_unit_test(a_failing_export_is_a_warning_for_a_minute),
         cmocka_unit_test(a_missing_permission_is_no_failure_but_silence_is),
         cmocka_unit_test(a_host_without_members_has_not_joined),
+        cmocka_unit_test(a_problem_and_its_alert_count_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

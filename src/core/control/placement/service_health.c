@@ -1,0 +1,67 @@
+#include "core/control/placement/service_health.h"
+
+#include "core/control/catalog/mentions.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/placement/runs.h"
+
+uint32_t service_health_missing(const struct catalog *c, const struct service *s)
+{
+    uint32_t wanted = service_wanted(c, s);
+    uint32_t filled = service_serving(c, s) + service_finished(s, /* well= */ true);
+
+    return filled < wanted ? wanted - filled : 0;
+}
+
+/* A run that was lost with its host counts as failed. */
+static bool last_run_failed(const struct catalog *c, const struct service *s)
+{
+    const struct instance *i;
+    int64_t last_ms = 0;
+    bool failed = false;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        struct arena mem = {0};
+        const struct instance_row *says = instance_says(i, &mem);
+        bool lost = instance_state_runs(says->state) && !node_lives(c, instance_node(i)) &&
+                    !node_restarts(c, instance_node(i));
+
+        if (says->run_ms > last_ms && (says->done || lost)) {
+            last_ms = says->run_ms;
+            failed = lost || says->exit_status != 0;
+        }
+        arena_deinit(&mem);
+    }
+    return failed;
+}
+
+static bool has_active_dependent(const struct catalog *c, const struct service *s)
+{
+    for (const struct mention *m = mentions_first(c, s->row.name); m; m = mentions_next(m)) {
+        if (m->service != s && service_active(c, m->service) && service_needs(c, m->service, s))
+            return true;
+    }
+    return false;
+}
+
+enum service_condition service_health_condition(const struct catalog *c, const struct service *s)
+{
+    struct ulid holder;
+
+    if (s->row.desired == DESIRED_REMOVED)
+        return SERVICE_CONDITION_REMOVING;
+    if (!service_active(c, s))
+        return service_running(c, s) ? SERVICE_CONDITION_STOPPING : SERVICE_CONDITION_STOPPED;
+    if (s->job)
+        return last_run_failed(c, s) || runs_wait_for_data(c, s, &holder)
+                   ? SERVICE_CONDITION_FAILED
+                   : SERVICE_CONDITION_HEALTHY;
+    uint32_t wanted = service_wanted(c, s), missing = service_health_missing(c, s);
+
+    if (missing)
+        return missing < wanted ? SERVICE_CONDITION_DEGRADED : SERVICE_CONDITION_DOWN;
+    if (wanted && service_finished(s, /* well= */ true) >= wanted)
+        return SERVICE_CONDITION_COMPLETED;
+    if (!wanted && !s->scaled && !service_every_host(s) && has_active_dependent(c, s))
+        return SERVICE_CONDITION_SCALED_TO_ZERO;
+    return SERVICE_CONDITION_HEALTHY;
+}

@@ -1,0 +1,17 @@
+#ifndef KITH_CONTROL_SERVICE_HEALTH_H
+#define KITH_CONTROL_SERVICE_HEALTH_H
+/*
+ * Decides whether a service is healthy. Alert rules get the result as metrics (alerts/facts.h). `kith status` and the
+ * dashboard get it as service_info.condition. None of them compares instance counts itself.
+ *
+ * The conditions `misplaced` and `blocked` need a pass over all hosts, so only the response to get_services adds them.
+ */
+#include "core/control/catalog/catalog.h"
+#include "core/wire/gen/client.h"
+
+/* The number of desired slots whose instance neither serves nor has completed. */
+uint32_t service_health_missing(const struct catalog *c, const struct service *s);
+
+enum service_condition service_health_condition(const struct catalog *c, const struct service *s);
+
+#endif
