@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 """The test harness itself: the scheduler of scripts/test, its selection of tests, loopback addresses and teardown."""
+import contextlib
+import io
 import os
 import pathlib
 import random
@@ -13,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 import addresses  # noqa: E402
 import cluster  # noqa: E402
 import scheduler  # noqa: E402
+import skips  # noqa: E402
 import suites  # noqa: E402
 import testplan  # noqa: E402
 from scheduler import Job  # noqa: E402
@@ -162,8 +165,75 @@ class Selection(unittest.TestCase):
     def test_the_plan_names_only_tests_that_exist(self):
         self.assertLessEqual(testplan.USE_MESH_ADDRESSES | testplan.NEED_RELEASE | set(testplan.TEST_UPGRADES), self.names("quick", "long"))
 
+    def test_a_single_test_gets_all_of_its_builds(self):
+        for name in [*testplan.FURTHER_BUILDS, "cluster/long_stack_upgrade.py"]:
+            jobs = testplan.ready_to_run(suites.select([name], ["cluster"], "build-test"))
+            self.assertLessEqual({build for job in jobs for build in job.after}, {job.name for job in jobs})
+
     def test_the_quick_tier_needs_no_further_build(self):
         self.assertEqual([test.name for test in suites.select([], self.SUITES, "build-test") if test.after], [])
+
+
+class Skips(unittest.TestCase):
+    KINDS = [("skipped: no root\n", 77), ("", 77), ("ok: a\nskipped: b: no btrfs\n1 passed, 0 failed, 1 skipped\n", 0),
+             ("1 passed, 0 failed, 1 skipped\n", 0), ("skipped: power loss\n1 passed, 0 failed, 0 skipped\n", 0), ("OK (skipped=1)\n", 0),
+             ("[  SKIPPED ] zones\n[  PASSED  ] 2 test(s).\n[  SKIPPED ] 1 test(s), listed below:\n[  SKIPPED ] zones\n", 0)]
+
+    def outcome(self, output, status, allowed="", ci="true"):
+        """The number of failures, and the last line of the output."""
+        result = scheduler.Result(shell("unit/a"), status, output)
+        with mock.patch("scheduler.run", return_value=[result]), mock.patch("testplan.ready_to_run"), mock.patch("suites.say"), \
+                mock.patch("layers.read", return_value=allowed), mock.patch.dict(os.environ, CI=ci):
+            return suites.run_tests([])[0].failed, result.output.rpartition("\n")[2]
+
+    def test_each_kind_fails_in_ci_until_the_printed_line_is_listed(self):
+        for kind in self.KINDS:
+            with self.subTest(kind):
+                failed, line = self.outcome(*kind)
+                self.assertEqual(failed, 1)
+                self.assertRaises(ValueError, skips.parse, line)
+                line = line.replace("REASON", "a reason")
+                self.assertEqual(self.outcome(*kind, allowed=line)[0], 0)
+                self.assertEqual(self.outcome(*kind, allowed=line.replace("unit/a", "unit/b"))[0], 1)
+                self.assertEqual(self.outcome(*kind, allowed="unit/a | another skip | a reason")[0], 1)
+                self.assertEqual(self.outcome(*kind, ci="")[0], 0)
+
+    def test_the_list_is_well_formed(self):
+        skips.parse(pathlib.Path(testplan.ROOT, skips.ALLOWED).read_text())
+
+
+class Assertions(unittest.TestCase):
+    def test_a_failure_ends_only_the_steps_on_the_same_fixture(self):
+        def fail(_):
+            raise cluster.Failed("planted")
+
+        def mark(fixture):
+            fixture.append("ran")
+
+        for independent in (False, True):
+            first, second = [], []
+            with contextlib.redirect_stdout(io.StringIO()):
+                status = cluster.story(*cluster.on(first, fail, mark), *cluster.on(second, mark), independent=independent)
+            self.assertEqual((status, first, second), (1, ["ran"] * independent, ["ran"]))
+
+    def test_eventually_needs_all_hosts_and_shows_the_last_value(self):
+        with cluster.Cluster(2, secure=False) as lab:
+            values = iter([1, 0, 0, 1, 1, 1])
+            cluster.eventually("one", lab.peers, lambda _: next(values), 1)
+            self.assertEqual(list(values), [])
+            self.assertRaisesRegex(cluster.Failed, "{'h2': 2}, not 1", cluster.eventually, "one", lab.peers, lambda p: p.number, 1, 0)
+
+    def test_containment_shows_both_values(self):
+        self.assertRaisesRegex(cluster.Failed, "'a' is not in 'bc'", cluster.expect_in, "text", "a", "bc")
+        self.assertRaisesRegex(cluster.Failed, "'b' is in 'bc'", cluster.expect_not_in, "text", "b", "bc")
+
+    def test_an_error_needs_its_code_and_a_failing_status(self):
+        def peer(status):
+            return mock.Mock(**{"kith.return_value": mock.Mock(returncode=status, stderr='{"error": "text", "code": "usage"}')})
+
+        self.assertEqual(cluster.expect_error(peer(2), "usage"), "text")
+        self.assertRaises(cluster.Failed, cluster.expect_error, peer(2), "timeout")
+        self.assertRaises(cluster.Failed, cluster.expect_error, peer(0), "usage")
 
 
 class Addresses(unittest.TestCase):

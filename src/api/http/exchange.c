@@ -455,7 +455,7 @@ void exchange_handle_reply(struct exchange *x, enum wire_kind kind, struct bytes
         response_error(x, 504, "timeout",
                        "the daemon did not respond in time: the change may have been applied, so "
                        "check before you retry");
-    else if (kind == WIRE_FAILED)
+    else if (kind == WIRE_FAILED && !x->handles_failed)
         response_from_failed(x, payload);
     else
         dispatch_reply(x, kind, payload);

@@ -163,12 +163,13 @@ struct exchange {
     enum bearer_problem problem; /* why the token is invalid */
     bool alien_token;            /* the token is unknown and lacks Kith's prefix */
     bool unfiltered; /* do not filter the peer's reply by permission: only the handler sees it */
-    bool is_local;   /* the client is on this host */
-    bool secure;     /* over TLS */
-    bool upgrades;   /* requests a WebSocket upgrade */
-    bool cross_site; /* the browser marked the request as cross-site */
-    bool consul;     /* below /v1: use Consul's error format */
-    bool uses_etag;  /* below /api and /ui */
+    bool handles_failed;        /* the reply callback also gets a `failed` response */
+    bool is_local;              /* the client is on this host */
+    bool secure;                /* over TLS */
+    bool upgrades;              /* requests a WebSocket upgrade */
+    bool cross_site;            /* the browser marked the request as cross-site */
+    bool consul;                /* below /v1: use Consul's error format */
+    bool uses_etag;             /* below /api and /ui */
     struct bytes session;       /* session cookie (session.h); empty: none */
     struct bytes session_key;   /* from SESSION_KEY_HEADER; empty: none */
     struct bytes unknown_host;  /* the Host header if allowed_hosts.h rejects it, otherwise empty */

@@ -8,6 +8,7 @@
  */
 #include "api/http/exchange.h"
 
+void native_status(struct exchange *x);
 /* With `full`, queries the peer instead of the directory, which adds load and distance. */
 void native_members(struct exchange *x);
 /* Lists a service's endpoints, including failing ones unless `passing` is set. Each `tag` must match. `near` sorts

@@ -143,6 +143,8 @@ bool response_filter_apply(const struct authority_subject *who, enum wire_kind k
         removed += filter_list(who, &filters[i], response);
     if (kind == WIRE_SERVICES)
         removed += hide_specs(who, response);
+    if (kind == WIRE_MEMBER_LIST)
+        ((struct member_list *)response)->filtered = removed > 0;
     if (kind == WIRE_SERVICE_GRAPH && removed)
         hide_cycles(response);
     if (removed)

@@ -41,6 +41,7 @@ struct mesh_actor {
     struct pollset set;
     struct pollset_item jobs;
     struct proxy *proxy;
+    bool leaving; /* the host is leaving the cluster, so HAProxy must not start again */
     struct mesh mesh;
     struct buf replay;         /* commands sent to the old worker during a reload */
     bool used;                 /* the cluster state requires the mesh on this host */
@@ -265,6 +266,10 @@ static bool should_keep_inherited(const struct mesh_actor *a, kith_time now_us)
 
 static void reconcile_proxy(struct mesh_actor *a, kith_time now_us)
 {
+    if (a->leaving) {
+        proxy_stop(a->proxy);
+        return;
+    }
     update_before_reload(a);
     if (!a->complete || should_keep_inherited(a, now_us))
         return;
@@ -549,7 +554,7 @@ static void run_turn(struct mesh_actor *a, bool *ret_end)
         if (j->effects.count > 0)
             apply_effect(a, &j->effects.items[0]);
         else
-            proxy_stop(a->proxy);
+            a->leaving = true;
         job_free(j);
     }
     update_tracing(a);
@@ -588,6 +593,7 @@ static void run_actor(zsock_t *pipe, void *arg)
     while (!end)
         run_turn(a, &end);
     pollset_remove(&a->jobs);
+    proxy_await_exit(a->proxy);
     proxy_free(a->proxy);
     pollset_deinit(&a->set);
     mesh_deinit(&a->mesh);

@@ -5,6 +5,8 @@ import concurrent.futures
 import contextlib
 import json
 import os
+import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -12,7 +14,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import Failed, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
 from hosts import Namespaces  # noqa: E402
 from proxied import ProxiedCluster, request  # noqa: E402
 
@@ -163,7 +165,7 @@ def websockets_and_slow_pages(lab):
         for one in sockets:
             one.sendall(b"GET / HTTP/1.1\r\nHost: shop.example\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
                         b"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n")
-            expect("the upgrade", b" 101 " in receive_until(one, b"\r\n\r\n"), True)
+            expect_in("the upgrade", b" 101 ", receive_until(one, b"\r\n\r\n"))
         with concurrent.futures.ThreadPoolExecutor(16) as pool:
             codes = list(pool.map(lambda path: status(lab, peer, path=path), ["/"] * 100 + ["/slow"] * 200 + ["/"] * 50))
         expect("statuses", set(codes), {200})
@@ -187,7 +189,7 @@ def load_shedding_is_shown_and_ends(lab):
     with concurrent.futures.ThreadPoolExecutor(32) as pool:
         wait("a rush that counts as overload", rush, 120)
         pool.shutdown(cancel_futures=True)
-    expect("the event", "sheds-load" in peer.kith("events"), True)
+    expect_in("the event", "sheds-load", peer.kith("events"))
     wait("no limit", lambda: "it is overloaded" not in peer.kith("why", "shedding"), 60)
     expect("afterwards", status(lab, peer, "shedding.example"), 200)
     peer.kith("rm", "shedding")
@@ -243,7 +245,7 @@ def grpc_is_balanced_by_request(lab):
             with channel:
                 call_grpc(grpc, channel, {p.addr for p in lab.peers})
     with open(os.path.join(peer.data, "mesh", "haproxy.cfg"), encoding="utf-8") as file:
-        expect("TLS between hosts", ":5481 ssl " in file.read(), True)
+        expect_in("TLS between hosts", ":5481 ssl ", file.read())
     peer.kith("rm", "calls")
 
 
@@ -278,7 +280,7 @@ def hosts_and_ports_change_at_run_time(lab):
     peer = lab.peers[0]
     for flag, value, reason in (("--hosts", "h9", "no host"), ("--hosts", "all,h1", "combined"), ("--http-port", "443", "different ports"),
                                 ("--trusted-proxies", "10.0.0.0/33", "not an IP address"), ("--http-port", "70000", "1 to 65535")):
-        expect("the refusal of " + value, reason in peer.kith("ingress", "set", flag, value, check=False).stderr, True)
+        expect_in("the refusal of " + value, reason, peer.kith("ingress", "set", flag, value, check=False).stderr)
     peer.kith("ingress", "set", "--hosts", "h1,role=back", "--http-port", "8080")
     expect("selected", sorted(peer.ask("ingress")["selected"]), ["h1", "h3"])
     await_statuses(lab, [200, 0, 200], port=8080)
@@ -305,6 +307,22 @@ def the_health_url_follows_the_host(lab):
     await_statuses(lab, [200, 503, 200], path=HEALTH)
     lab.peers[0].kill()
     wait("the end of the validity", lambda: status(lab, lab.peers[0], path=HEALTH) == 503, 90)
+
+
+def leaving_frees_the_ports(lab):
+    """Even if HAProxy does not react to SIGTERM, as during a reload."""
+    peer = lab.peers[2]
+
+    def listeners():
+        with lab.inside(peer):
+            return re.findall(r"pid=(\d+)", subprocess.check_output(["ss", "-Hltnp", "sport = :80"], text=True))
+
+    os.killpg(os.getpgid(int(wait("HAProxy", listeners, 30)[0])), signal.SIGSTOP)
+    peer.signal(signal.SIGINT)
+    wait("the daemon to leave", lambda: "leaving the cluster" in pathlib.Path(peer.log).read_text(), 30)
+    peer.signal(signal.SIGINT)  # do not wait for the service `slow`
+    peer.wait_end(90)
+    expect("the processes that listen on port 80", listeners(), [])
 
 
 def an_upgrade_opens_no_port():
@@ -349,7 +367,8 @@ def main():
                          websockets_and_slow_pages,
                          load_shedding_is_shown_and_ends,
                          uploads_by_http2, grpc_is_balanced_by_request, stale_keeps_cache_control, a_refused_service_is_left_out_alone,
-                         hosts_and_ports_change_at_run_time, the_health_url_follows_the_host), an_upgrade_opens_no_port)
+                         hosts_and_ports_change_at_run_time, the_health_url_follows_the_host, leaving_frees_the_ports),
+                     an_upgrade_opens_no_port)
 
 
 if __name__ == "__main__":

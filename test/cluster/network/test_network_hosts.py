@@ -11,7 +11,8 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
-from cluster import Failed, Skipped, expect, finish, story, wait  # noqa: E402
+from api_client import owner_token, request  # noqa: E402
+from cluster import Failed, Skipped, expect, expect_in, expect_not_in, finish, story, wait  # noqa: E402
 from networked import NetworkedCluster, inside, run_in, socket_in  # noqa: E402
 
 WEB = 'service: web\nrun: {image: "%s"}\nenv: {WHO: web}\nstop: {grace: 100ms}\nnetwork: {publish: ["8080:80"]}\n'
@@ -104,7 +105,7 @@ def colliding_range():
             wait("an address in " + prefix,
                  lambda prefix=prefix: [i for i in cluster.instances("web") if i["addr"].startswith(prefix)], 120)
             serves(cluster, peer)
-        expect("rules of the earlier range", "10.200." in run_in(cluster.host(peer), "ip", "rule"), False)
+        expect_not_in("rules of the earlier range", "10.200.", run_in(cluster.host(peer), "ip", "rule"))
 
 
 def range_used_up():
@@ -131,18 +132,21 @@ def programs_have_the_port():
         cluster.start().wait_alive(60)
         text = WEB % cluster.probe_image()
 
-        def refusal():
+        def refusal(spec=text):
             try:
-                cluster.apply(text + "count: 0\n")
+                cluster.apply(spec + "count: 0\n")
                 first.kith("rm", "web")
             except Failed as e:
                 return str(e) if "8080/tcp is in use by" in str(e) and "on host h2" in str(e) else None
             return None
 
         print("  " + wait("a refusal that names the host", refusal, 60, poll_s=0.5))
-        cluster.apply(text.replace("8080", "8081"))
+        local = text.replace('"8080:80"', '{ports: "8080:80", local: true}')
+        expect("a local port is refused too", bool(refusal(local)), True)
+        cluster.apply(local + "count: 0\nplace: {require: {role: other}}\n")
+        cluster.apply(text.replace('"8080:80"', '"8081:80", "22:80"') + "count: 1\n")
         serves(cluster, second, 8081)
-        with socket_in(cluster.host(second)) as late:
+        with socket_in(cluster.host(second)) as late, socket_in(cluster.host(second)) as sshd:
             try:
                 late.bind(("0.0.0.0", 8081))
                 raise Failed("a program could bind a published port")
@@ -150,12 +154,17 @@ def programs_have_the_port():
                 second.kill()
             late.bind(("0.0.0.0", 8081))
             late.listen()
+            sshd.bind(("0.0.0.0", 22))
+            sshd.listen()
             second.start()
             wait("the port to name the host", lambda: first.ask("ports")[0]["problem"].startswith("h2: "), 60)
             with socket_in(cluster.outside) as client:
                 client.connect((second.addr, 8081))
                 late.accept()[0].close()
             serves(cluster, first, 8081)
+        serves(cluster, second, 8081)
+        with socket_in(cluster.host(second)) as restarted_sshd:
+            restarted_sshd.bind(("0.0.0.0", 22))
 
 
 def forward_and_limited_tokens():
@@ -208,7 +217,7 @@ def limited(cluster):
     expect("`kith exec` in the limited token's service reaches it", reaches(cluster, "team-plain", "web"), False)
     wait("the limited token's program to time out",
          lambda: [i for i in first.ask("instances", "team-job") if i["state"] in ("failed", "stopped")], 60)
-    expect("what it got", "ok" in first.kith("logs", "team-job").split(), False)
+    expect_not_in("what it got", "ok", first.kith("logs", "team-job").split())
     # By way of a redirect, which no check of the URL sees. The sum is wrong, and a refusal would tell the right one.
     redirect = "while :; do printf 'HTTP/1.0 302 x\\r\\nLocation: %s\\r\\n\\r\\n' | /bin/busybox nc -l -p 8099; done" % target
     cluster.apply(json.dumps({"service": "redirect", "count": "every", "run": {"exec": ["/bin/sh", "-c", redirect]}}))
@@ -216,18 +225,19 @@ def limited(cluster):
     expect("a service with that artifact", apply(artifact % ("team-fetch", "0" * 64)).stderr, "")
     cluster.apply(artifact % ("trusted-fetch", "1" * 64))  # with the same sum it would wait for the other download
     wait("an admin's service to get the page", lambda: "its checksum is" in first.kith("why", "trusted-fetch"), 60)
-    expect("the limited token's service gets it", "its checksum is" in first.kith("why", "team-fetch"), False)
+    expect_not_in("the limited token's service gets it", "its checksum is", first.kith("why", "team-fetch"))
     image = "localhost/box@sha256:" + "0" * 64  # pinned, so that no registry is asked
     container = "service: team-box\nrun: {image: '" + image + "'}\nnetwork: %s\n"
     for network, lacks in (("private", "<owner>"), ("{networks: {default: {external: true}}}", "<owner>"),
                            ("{service: web}\nplace: {with: [web]}", "web")):
-        expect("the refusal of " + network, "run on service:" + lacks in apply(container % network).stderr, True)
-    expect("a network without an owner", "run on node:*" in apply(container % "{networks: {edge: {external: true}}}").stderr, True)
+        expect_in("the refusal of " + network, "run on service:" + lacks, apply(container % network).stderr)
+    expect_in("a network without an owner", "run on node:*", apply(container % "{networks: {edge: {external: true}}}").stderr)
     expect("a network of its own", apply(container % "{networks: [team]}\ncount: 0").stderr, "")
 
 
 def limited_to_a_stack():
     """Programs and containers on the host's network reach their own stack, and no other, if their token has only that stack."""
+    images.registry_program()  # a download is not possible from inside a host
     with NetworkedCluster(1) as cluster:
         peer, path = cluster.peers[0], os.path.join(cluster.folder, "file.yaml")
         cluster.start().wait_alive(60)
@@ -252,6 +262,22 @@ def limited_to_a_stack():
         for service in ("shop-plain", "shop-box"):
             wait(service + " to reach its stack", lambda service=service: reaches(cluster, service, "shop-web"), 60)
             expect(service + " reaches another stack", reaches(cluster, service, "bank-web"), False)
+        check_registrations(cluster, token)
+
+
+def check_registrations(cluster, token):
+    """The ingress and health checks bypass the firewall, so shop's token must not point them at bank."""
+    peer = cluster.peers[0]
+    own, other = (cluster.instances(name)[0]["addr"] for name in ("shop-web", "bank-web"))
+
+    def register(caller, **fields):
+        with inside(cluster.host(peer)):
+            return request(peer, "PUT", "/v1/agent/service/register", caller, json.dumps({"Name": "shop-web", **fields}).encode()).status
+
+    for address, status in ((other, 403), ("::ffff:" + other, 403), ("fe80::1", 403), (own, 200), (peer.addr, 200), ("127.0.0.1", 200)):
+        expect("registering " + address, register(token, Address=address), status)
+    expect("a check of bank's port", register(token, Check={"TCP": other + ":80", "Interval": "1s"}), 403)
+    expect("an administrator's registration", register(owner_token(peer), Address=other), 200)
 
 
 def upgrade_from_0_2_0():
@@ -353,7 +379,7 @@ def a_host_leaves():
         peer.signal(signal.SIGINT)
         peer.wait_end(90)
         expect("its tables", run_in(cluster.host(peer), "nft", "list", "tables"), "")
-        expect("its links", "kith" in run_in(cluster.host(peer), "ip", "-br", "link"), False)
+        expect_not_in("its links", "kith", run_in(cluster.host(peer), "ip", "-br", "link"))
         serves(cluster, cluster.peers[0])
 
 

@@ -6,7 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import Cluster, Failed, expect, finish, story, wait  # noqa: E402
+from cluster import Cluster, Failed, expect, expect_not_in, finish, story, wait  # noqa: E402
 from drivers.browser import Browser, eventually  # noqa: E402
 from test_dashboard import SHOP, apply, open_signed_in, service, token, ui, well  # noqa: E402
 from web import get  # noqa: E402
@@ -47,7 +47,7 @@ def a_revoked_token_ends_the_session(cluster, b):
     b.sees("Sign out")
     peer.kith("token", "revoke", "dash")
     b.sees("Your session has ended")
-    expect("offers to sign out", "Sign out" in b.text(), False)
+    expect_not_in("offers to sign out", "Sign out", b.text())
     b.problems()  # the browser tells of each refusal
 
 
@@ -57,7 +57,7 @@ def what_others_need_is_missed_at_0(cluster, b):
     peer.kith("scale", "store", "0")
     open_signed_in(b, peer)
     b.sees("store is scaled to 0")
-    b.sees("api and web need it")
+    b.sees("other services need it")
     b.click("button", "Scale")
     b.click("button", "One more")
     b.click("button", "Scale to 1")
@@ -87,11 +87,14 @@ def a_peer_that_is_cut_off_does_not_have_the_others_forgotten(cluster, b):
     others = [host for host in hosts if host["name"] != peer.name]
     for dead, says, offers in ((1, "is dead", True), (2, "reaches none of the other 2 hosts", False)):
         others[dead - 1]["state"] = "dead"
+        checks = [{"check": "hosts", "result": "failed", "subject": host["name"], "text": host["name"] + " is dead", "advice": ""}
+                  for host in others[:dead]]
         b.open(ui(peer, "changes"))
         b.sees("Changes")
-        b.run("""const [hosts, ask] = [arguments[0], fetch];
-            window.fetch = (path, options) => String(path).endsWith("/members?full")
-                ? Promise.resolve(new Response(JSON.stringify(hosts))) : ask(path, options);""", hosts)
+        b.run("""const [mocks, ask] = [arguments[0], fetch];
+            window.fetch = (path, options) => mocks[path]
+                ? Promise.resolve(new Response(JSON.stringify(mocks[path]))) : ask(path, options);""",
+              {"/api/v1/members?full": hosts, "/api/v1/status": {"problems": dead, "warnings": 0, "checks": checks}})
         b.click("link", "Overview")
         b.sees(says)
         expect("offers to forget a host", "It will not come back" in b.text(), offers)
@@ -123,7 +126,7 @@ def a_job_shows_its_runs(cluster, b):
     eventually("its row says how the run ended", lambda: all(
         word in b.run("return [...document.querySelectorAll('tr.row')].map((e) => e.innerText)"
                       ".find((text) => text.startsWith('backup')) || ''") for word in ("failed", "ran ")))
-    expect("a job's row counts no instances", "0 of 0" in b.run("return document.body.innerText"), False)
+    expect_not_in("a job's row counts no instances", "0 of 0", b.run("return document.body.innerText"))
     b.click("link", "Overview")
     b.sees("backup: its last run failed")
     peer.kith("rm", "backup")
@@ -205,7 +208,7 @@ def services_show_what_applications_say(cluster, b):
     open_signed_in(b, peer)
     b.open(ui(peer, "services"))
     b.sees("Changed")
-    expect("a column without figures", "Requests" in b.text(), False)
+    expect_not_in("a column without figures", "Requests", b.text())
     told = {"service": "web", "requests": 500, "errors": 50, "p50_us": 4000, "p95_us": 21000, "p99_us": 90000}
 
     def tell():

@@ -9,7 +9,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
-from cluster import Cluster, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 
 BASE = """x-base: &base {image: "${IMAGES}:plain", network_mode: host, stop_grace_period: 200ms, x-kith: {stop: {after: "off"}}}
 """
@@ -54,7 +54,7 @@ class Project:
 
 def has(text, *parts):
     for part in parts:
-        expect("%r in %r" % (part, text), part in text, True)
+        expect_in("the output", part, text)
 
 
 def files_with(cluster, secret):
@@ -88,7 +88,7 @@ secrets: {word: {environment: PASSWORD}}
                ["first-s3cret", "300", "first-s3cret", "first-s3cret", "7", "400"])
     expect("a value of several lines", p.inside("db/0", 'printf "[%s]" "$LINES"'), "[a\n${b}\n]")
     said += p.kith("service", "db", "-o", "json") + p.kith("service", "db", "--file") + p.kith("commands") + p.kith("secret", "list")
-    expect("the password in output", "s3cret" in said, False)
+    expect_not_in("the password in output", "s3cret", said)
     expect("files with the password", files_with(cluster, "first-s3cret"), [])
 
     expect("many commands in a row", {p.inside("db/0", "echo done") for _ in range(20)}, {"done"})
@@ -107,6 +107,25 @@ secrets: {word: {environment: PASSWORD}}
     wait("the one-off containers to go", lambda: list(p.states()) == ["db"], 60)
     p.kith("down")
     expect("stacks", cluster.peers[0].ask("stacks"), [])
+
+
+def start_errors_hide_passwords(cluster):
+    """Viewers can read these errors, so they quote neither mount options nor arguments."""
+    p = Project(cluster, "typo", """services:
+  files: {<<: *base, volumes: ["nas:/nas"]}
+  line: {<<: *base, command: ["server --password ${PW}"]}
+  option: {<<: *base, command: ["-p${PW}"]}
+  variable: {<<: *base, command: "PW=${PW} server", init: true}
+volumes:
+  nas: {driver_opts: {type: nosuchfs, device: "//u:${PW}@nas/share", o: "ro,password=${PW}"}}
+""", PW="hunter2")
+    p.kith("deploy", "--detach", "--empty")
+    for name, reason in (("files", "cannot mount the nosuchfs volume at /nas: no such device"), ("line", "server...: No such file"),
+                         ("option", " ...: No such file"), ("variable", "PW...: No such file")):
+        wait(reason, lambda: reason in p.kith("why", "typo-" + name), 60)
+    shown = p.kith("events") + p.kith("ps") + "".join(pathlib.Path(peer.log).read_text() for peer in cluster.peers)
+    expect("lines with the password", [line for line in shown.splitlines() if "hunter2" in line], [])
+    p.kith("down")
 
 
 def depends_on_orders_deploys(cluster):
@@ -243,14 +262,14 @@ def a_tag_keeps_its_digest(cluster):
     digest = json.loads(p.kith("deploy", "-o", "json"))[0]["digest"]
     registry.push(cluster.layout, "volume", "app:1")
     expect("a moved tag", p.plan()["app"][0], "unchanged")
-    expect("with --pull", "digest" in p.plan("--pull")["app"][1], True)
+    expect_in("with --pull", "digest", p.plan("--pull")["app"][1])
     p.kith("scale", "app", "2", "--wait", "--timeout", "120s")
     expect("what the replicas run", [p.inside("app/%d" % slot, "cat /kind") for slot in (0, 1)], ["plain"] * 2)
     p.set(TAG="1@" + digest)
     expect("NAME:TAG@DIGEST", json.loads(p.kith("deploy", "-o", "json"))[0]["digest"], digest)
     (p.path / "side.yaml").write_text("service: side\nstack: tags\ncount: 0\nrun: {image: '%s/app:1'}" % registry.addr)
     p.kith("apply", "side.yaml")
-    expect("a service file is pinned too", json.loads(p.kith("ps", "-o", "json"))[1]["digest"] not in ("", digest), True)
+    expect_not_in("a service file is pinned too", json.loads(p.kith("ps", "-o", "json"))[1]["digest"], ("", digest))
     has(p.kith("apply", "side.yaml"), "unchanged")
     p.set(TAG="absent")
     has(p.kith("deploy", status=1), "cannot read the image", "app:absent: the registry does not have this tag", "nothing was deployed")
@@ -314,7 +333,8 @@ def main():
             images.write_image(cluster.layout, tag, [images.layer({"kind": tag})], {"Env": ["PATH=/bin"], "Cmd": ["sleep", "1000"], **more})
         cluster.start()
         cluster.wait_alive(60)
-        return story(*on(cluster, passwords_are_sealed_with_the_version, depends_on_orders_deploys, projects_stay_apart,
+        return story(*on(cluster, passwords_are_sealed_with_the_version, start_errors_hide_passwords, depends_on_orders_deploys,
+                         projects_stay_apart,
                          local_files_are_shipped_and_directories_seed_volumes, volumes_of_the_local_docker_are_not_overlooked,
                          a_tag_keeps_its_digest, roles_are_per_stack, imports_do_not_replace_each_other, a_constraint_names_a_host))
 

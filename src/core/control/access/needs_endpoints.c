@@ -2,6 +2,7 @@
  * needs permission on that object as it is now. */
 #include "core/control/access/required_permissions.h"
 #include "core/control/control_internal.h"
+#include "core/control/endpoints/checktarget.h"
 #include "core/control/endpoints/queries.h"
 #include "core/control/endpoints/registrar.h"
 #include "core/control/requests/find_instance.h"
@@ -9,8 +10,13 @@
 /* A script check runs on the host with the daemon's privileges. */
 static void require_for_check(struct needs *n, const struct check_plan *plan)
 {
+    struct checktarget target;
+    const char *why;
+
     if (plan && plan->kind == RUN_KIND_SCRIPT)
         needs_this_host(n, ACCESS_RIGHT_RUN, OBJECT_KIND_NODE);
+    else if (plan && plan->kind != RUN_KIND_ALIAS && checktarget_read(&target, plan, &why) == 0)
+        needs_endpoint_address(n, target.host);
 }
 
 /* A registration belongs to a service, to an external host, or to both. With neither, it holds this host's own
@@ -53,6 +59,7 @@ void needs_register(struct needs *n, const void *request)
         .meta_n = r->meta_n};
 
     require_for_row(n, &row);
+    needs_endpoint_address(n, r->addr);
     for (uint32_t i = 0; i < r->checks_n; i++)
         require_for_check(n, r->checks[i].plan);
     if (!authority_is_admin(n->who)) /* an admin may replace anything, so skip the lookup */

@@ -556,7 +556,7 @@ static void revoke_token(struct needs *n, const void *request)
 struct request_permission {
     enum wire_kind kind;
     enum { SCOPE_NONE, SCOPE_ALL, SCOPE_HOST, SCOPE_NAMED, SCOPE_FUNCTION } scope;
-    enum access_right permission;
+    enum access_right right;
     enum object_kind object;
     size_t name_at; /* SCOPE_NAMED: the offset of the field that names the object */
     void (*find)(struct needs *n, const void *request); /* SCOPE_FUNCTION */
@@ -575,8 +575,7 @@ static enum needs_result read_request(struct needs *n, const struct request_perm
     if (p->scope == SCOPE_FUNCTION)
         p->find(n, request);
     else
-        needs_add(n, p->permission,
-                  authority_one(p->object, wire_load_bytes(request + p->name_at)));
+        needs_add(n, p->right, authority_one(p->object, wire_load_bytes(request + p->name_at)));
     return NEEDS_FOUND;
 }
 
@@ -592,9 +591,9 @@ enum needs_result needs_find(struct needs *n, const struct incoming *in, struct 
         return NEEDS_UNDECLARED;
     }
     if (p->scope == SCOPE_ALL)
-        needs_add(n, p->permission, authority_all(p->object));
+        needs_add(n, p->right, authority_all(p->object));
     else if (p->scope == SCOPE_HOST)
-        needs_this_host(n, p->permission, p->object);
+        needs_this_host(n, p->right, p->object);
     else if (p->scope != SCOPE_NONE)
         return read_request(n, p, in, err);
     return NEEDS_FOUND;

@@ -12,7 +12,7 @@
 #include "core/control/endpoints/mesh_canaries.h"
 #include "core/control/placement/data_risks.h"
 #include "core/control/placement/place.h"
-#include "core/control/placement/runs.h"
+#include "core/control/placement/service_health.h"
 #include "core/control/services/bus.h"
 #include "core/control/services/bus_series.h"
 #include "core/state/state.h"
@@ -102,11 +102,10 @@ static void collect_service(struct metric_batch *out, const struct catalog *c,
                             const struct service *s)
 {
     uint32_t healthy = service_healthy(c, s), wanted = service_wanted(c, s);
-    uint32_t filled = healthy + service_count_done(s, /* succeeded= */ true);
     struct bytes name = s->row.name;
 
     add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/missing", BYTES_ARG(name)),
-               filled < wanted ? (uint64_t)ONE * (wanted - filled) : 0, FIGURE_UNIT_COUNT);
+               (uint64_t)ONE * service_health_missing(c, s), FIGURE_UNIT_COUNT);
     add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/healthy", BYTES_ARG(name)),
                (uint64_t)ONE * healthy, FIGURE_UNIT_COUNT);
     add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/wanted", BYTES_ARG(name)),
@@ -116,34 +115,11 @@ static void collect_service(struct metric_batch *out, const struct catalog *c,
                    (uint64_t)ONE * count_unplaced(c, s), FIGURE_UNIT_COUNT);
 }
 
-/* Returns whether the job's last run failed or was lost with its host. */
-static bool has_failed(const struct catalog *c, const struct service *s)
-{
-    const struct instance *i;
-    int64_t last_ms = 0;
-    bool failed = false;
-
-    INSTANCES_FOREACH (i, service_instances(s)) {
-        struct arena mem = {0};
-        const struct instance_row *row = instance_decode(i, &mem);
-        bool lost = instance_state_has_process(row->state) && !node_is_alive(c, instance_node(i)) &&
-                    !node_is_restarting(c, instance_node(i));
-
-        if (row->run_ms > last_ms && (row->done || lost)) {
-            last_ms = row->run_ms;
-            failed = lost || row->exit_status != 0;
-        }
-        arena_deinit(&mem);
-    }
-    return failed;
-}
-
 static void collect_job(struct metric_batch *out, const struct catalog *c, const struct service *s)
 {
-    struct ulid holder;
-
     add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/failed", BYTES_ARG(s->row.name)),
-               has_failed(c, s) || runs_wait_for_data(c, s, &holder) ? ONE : 0, FIGURE_UNIT_COUNT);
+               service_health_condition(c, s) == SERVICE_CONDITION_FAILED ? ONE : 0,
+               FIGURE_UNIT_COUNT);
 }
 
 static void collect_canary(struct metric_batch *out, const struct catalog *c,
