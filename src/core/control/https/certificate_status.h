@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_CERTIFICATE_STATUS_H
 #define KITH_CONTROL_CERTIFICATE_STATUS_H
-/* The status of a name's certificate, as shown by `kith certs` and `kith why`. */
+/* Computes the status of a domain name's TLS certificate, as shown by `kith certs` and `kith why`. An order is a
+ * request to the CA, made with the ACME client lego. */
 #include "core/control/catalog/certificate_rows.h"
 #include "core/control/common/context.h"
 

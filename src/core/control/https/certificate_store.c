@@ -31,8 +31,8 @@ int certificate_store_put(struct turn *t, const struct ulid *id, struct certific
     return r;
 }
 
-/* Deletes the secret `previous`, and any older than an hour, which lost a race. A newer secret may belong to a row
- * that has not arrived yet. */
+/* Deletes the secret `previous`, and the certificate's secrets older than an hour, which concurrent writes left
+ * behind. A newer secret may belong to a row that has not arrived yet. */
 static void delete_secrets(struct turn *t, const struct ulid *id, const struct ulid *previous)
 {
     struct arena mem = {0};

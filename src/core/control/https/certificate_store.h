@@ -1,11 +1,12 @@
 #ifndef KITH_CONTROL_CERTIFICATE_STORE_H
 #define KITH_CONTROL_CERTIFICATE_STORE_H
 /*
- * Writes the rows of table certificate, and the secrets that they point to.
+ * Writes the rows of the certificate table, and the secrets that they point to.
  *
- * A key and its chain are one secret, with a name that no service file or request can have. Each certificate has a name
- * of its own, so a row and its secret always belong together. The result of a later order wins over every write of a
- * host that did not know of it.
+ * A private key and its chain are stored as one secret, under a name that service files and requests cannot use. Each
+ * issued certificate gets a new secret name, so a row and its secret always belong together. A row's `fence` is the
+ * fencing token of its last ACME order. The row's version jumps with the fence, so the result of a later order wins
+ * over all writes by hosts that had not seen that result.
  */
 #include "core/control/catalog/certificate_rows.h"
 #include "core/control/common/context.h"

@@ -29,7 +29,7 @@ void https_listen(struct https *h, const struct context *c, struct turn *t, bool
 /* Handles EVENT_ACME. */
 void https_on_result(struct https *h, struct context *c, struct turn *t,
                      const struct acme_result *result);
-/* Returns when to call it again. */
+/* If due, updates the served certificates and advances the orders. Returns the next deadline. */
 kith_time https_settle(struct https *h, struct key_store *store, struct context *c, struct turn *t);
 
 #endif

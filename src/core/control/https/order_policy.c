@@ -80,7 +80,7 @@ bool order_policy_checked(struct certificate_row *row, const struct acme_result 
         row->unreachable_ms = now_ms;
         row->unchecked_ms = now_ms + ORDER_HOUR_MS;
     }
-    /* Some hosts cannot reach their own public address. */
+    /* Order anyway from unchecked_ms on, since some hosts cannot reach their own public address. */
     if (result->outcome == ACME_OUTCOME_UNREACHABLE && now_ms >= row->unchecked_ms)
         return true;
     int64_t since_ms = now_ms - row->unreachable_ms;

@@ -1,10 +1,11 @@
 #ifndef KITH_CONTROL_ORDER_POLICY_H
 #define KITH_CONTROL_ORDER_POLICY_H
 /*
- * When a certificate is ordered, and how a result changes its row. All times are wall clock, in milliseconds.
+ * Decides when to order a domain name's certificate from the ACME CA, and how a result changes the certificate's row.
+ * All times are wall clock, in milliseconds.
  *
- * The numbers stay below the limits of Let's Encrypt: 5 failed validations per name and hour, 5 certificates per
- * name and week, 50 new ones per domain and week, and 300 orders in 3 hours.
+ * The numbers stay below the limits of Let's Encrypt: 5 failed validations per name and hour, 5 certificates per name
+ * and week, 50 new certificates per domain and week, and 300 orders in 3 hours.
  */
 #include "core/control/catalog/certificate_rows.h"
 
@@ -14,7 +15,7 @@
 #define ORDER_DAY_MS    (24 * ORDER_HOUR_MS)
 #define ORDER_WEEK_MS   (7 * ORDER_DAY_MS)
 
-#define ORDER_BACKOFF_MS  (15 * ORDER_MINUTE_MS) /* it doubles up to a day */
+#define ORDER_BACKOFF_MS  (15 * ORDER_MINUTE_MS) /* initial delay; doubles up to a day */
 #define ORDER_CLUSTER_MAX 150u                   /* orders in 3 hours */
 #define ORDER_AUTHOR_MAX  10u /* new names per week for one team (a set of roles) */
 #define ORDER_LIMITED_MAX 25u /* new names per week for all non-administrators together */

@@ -25,6 +25,7 @@ struct pass {
     struct arena mem;
 };
 
+/* If at_us is still in the future, also schedules a wakeup for that time. */
 static bool is_due(struct pass *p, kith_time at_us)
 {
     if (at_us > p->t->now_us)
@@ -244,8 +245,9 @@ static void log_result(struct pass *p, struct bytes name, const struct acme_resu
                    BYTES_ARG(result->error));
 }
 
-/* `cert` NULL: the name was removed meanwhile. It may come back, so the result is kept. A service may also have named
- * its own certificate meanwhile. The order counts then too, or a team could repeat that to order without a limit. */
+/* `cert` is NULL if the name was removed during the order. The name may be added again, so the result is kept. If
+ * the service has switched to its own certificate, the order still counts: otherwise a team could switch repeatedly
+ * to order without a limit. */
 static void handle_order_result(struct pass *p, struct order_task *task,
                                 const struct site_certificate *cert,
                                 const struct acme_result *result)
@@ -455,8 +457,8 @@ static bool is_record_in_use(struct pass *p, const struct site_certificate *cert
     return has_task(p->o, &other);
 }
 
-/* Returns the due certificate that has waited longest. A new name waits from its claim on, so new names cannot
- * starve renewals. */
+/* Returns the due certificate that has waited longest. A new name's wait starts when its service claimed the name,
+ * so new names cannot starve renewals. */
 static const struct site_certificate *next_due(struct pass *p)
 {
     const struct site_certificate *best = NULL;

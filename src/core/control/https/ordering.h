@@ -1,22 +1,24 @@
 #ifndef KITH_CONTROL_ORDERING_H
 #define KITH_CONTROL_ORDERING_H
 /*
- * Gets the certificates that are due (order_policy.h), by tasks for the daemon's ACME thread.
+ * Obtains the certificates that are due (order_policy.h). It sends tasks to the daemon's ACME thread, which runs the
+ * ACME client lego.
  *
- * One live host, preferably an ingress host with lego, starts the tasks. That choice only avoids useless work. What
- * prevents a second order is a lease for the name, which a majority of the voters grants (kv/claiming.h):
+ * One live host, preferably an ingress host with lego, starts the tasks. That choice only avoids useless work. A
+ * duplicate order is prevented by a lease on the domain name, which a majority of the voters grants (kv/claiming.h):
  *
  * 1. The host checks that the name leads to this cluster.
- * 2. It takes the lease with the next fence, and renews it while lego runs.
- * 3. It stores the result with that fence in the name's row. The lease is never given back: it is free for a host that
- *    has that row, so a host without the result cannot order again.
+ * 2. It takes the lease with the next fence (fencing token), and renews the lease while lego runs.
+ * 3. It stores the result with that fence in the name's row.
  *
- * A lease whose fence is not in the row is unfinished. Its host goes on with the same run of lego after a restart.
- * Other hosts wait until it has expired, and then run lego again. lego can neither resume an order nor fetch its
- * certificate, so only the CA can avoid a second order then: Let's Encrypt returns a pending one of the same account.
+ * The lease is never released. A host treats it as free once it has the row with that fence, so a host without the
+ * result cannot order again. Until then the lease is "unfinished". Its holder continues with the same run of lego after
+ * a restart. Other hosts wait until the lease has expired, and then run lego again. lego can neither resume an order
+ * nor fetch its certificate, so only the CA can avoid a second order then: Let's Encrypt returns the account's pending
+ * order.
  *
- * A service's own certificate is validated and copied into the same row, without a lease. So a bad secret never
- * replaces a working certificate.
+ * A certificate that a service supplies is imported: validated and copied into the same row, without a lease. So a bad
+ * secret never replaces a working certificate.
  */
 #include "core/control/catalog/certificate_rows.h"
 #include "core/control/common/context.h"
@@ -48,7 +50,7 @@ struct ordering { /* valid and idle when zeroed */
     kith_time prune_us;
 };
 
-/* Returns when to call it again. */
+/* Starts the tasks that are due, and requests or renews their leases. Returns the next deadline. */
 kith_time ordering_settle(struct ordering *o, struct key_store *store, struct context *c,
                           struct turn *t, struct certificates *all);
 void ordering_on_result(struct ordering *o, struct context *c, struct turn *t,

@@ -31,6 +31,7 @@ static void propose_run(struct key_store *store, struct context *c, struct turn 
     buf_deinit(&run);
 }
 
+/* A claim can cover two leases, granted together: one keyed by the service's id and one by its name. */
 static void propose_lease(struct key_store *store, struct context *c, struct turn *t,
                           const struct claim_lease *claim)
 {

@@ -1,10 +1,11 @@
 #ifndef KITH_CONTROL_CLAIMING_H
 #define KITH_CONTROL_CLAIMING_H
 /*
- * Requests the job runs that this host is to start (catalog/claims.h) from the proposer for keys, which decides with a
- * majority of the voters (proposer.h). The response is the row, which replicates to every host. Until it arrives, the
- * request is repeated every CLAIMING_RETRY; a duplicate request for a run leaves the row unchanged. Leases
- * (host/lease.h) are requested in the same way, at the times that their module chooses.
+ * A claim is a request for the exclusive right to start a job run (catalog/claims.h) or to hold a lease (host/lease.h).
+ * This module sends this host's claims to the Paxos proposer, which decides with a majority of the voters (proposer.h).
+ *
+ * There is no response: the result is a row that replicates to every host. Until the row arrives, a run claim is
+ * repeated every CLAIMING_RETRY; duplicates leave the row unchanged. The owners of leases schedule their own retries.
  */
 #include "core/state/turn.h"
 #include "core/wire/gen/service.h"

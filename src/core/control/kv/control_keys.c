@@ -304,6 +304,7 @@ static int apply_plain_op(struct turn *t, const struct key_op *op, struct arena 
 static void write_locally(struct key_store *store, struct turn *t, const struct incoming *in,
                           const struct key_op *op, struct arena *mem)
 {
+    /* `told` is the number of the keyfeed update that makes the change visible over HTTP. */
     struct keys_changed changed = {.done = true, .told = keyfeed_promise_next(store)};
     struct buf out = {0};
     struct key_info info;
@@ -448,7 +449,8 @@ static void send_to_proposer(struct key_store *store, struct context *c, struct 
     attach_session_rows(store, c, t, request, mem);
     convert_indexes(t, request, mem);
     change_keys_encode(&payload, request);
-    /* Only the founder can name the seeds that the cluster waits for. */
+    /* While a new cluster waits for its seed hosts, its founder handles the request itself: only the founder can
+     * list the missing seeds. */
     bool founding = voters_stage(&c->catalog) == FIRST_START_WAITS && t->first_start->founder;
 
     if (founding || !control_keys_proposer(c, &node) || ulid_equal(&node, &c->self))

@@ -42,6 +42,7 @@ void control_keys_row(struct key_store *store, struct context *c, struct turn *t
                       const struct row *row);
 /* Call when a member has come up or gone down, which affects its sessions. */
 void control_keys_member(struct key_store *store, struct turn *t, const struct ulid *node);
+/* On the proposer's host, proposes releasing the locks of ended sessions. Returns the next deadline. */
 kith_time control_keys_settle(struct key_store *store, struct context *c, struct turn *t);
 
 /* Whether this host is the proposer, in its own view. */

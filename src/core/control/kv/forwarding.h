@@ -49,6 +49,7 @@ bool forwarding_receive(struct key_store *store, struct turn *t, const struct in
 /* Call when a member has come up or gone down. */
 void forwarding_member(struct key_store *store, struct context *c, const struct turn *t,
                        const struct ulid *node);
+/* Fails the requests that have timed out. Returns the next deadline. */
 kith_time forwarding_settle(struct key_store *store, struct turn *t);
 
 #endif

@@ -35,7 +35,8 @@ static const char *grant_lease(struct grants *g, struct turn *t, const struct ke
     if (lease_row_decode(&want, op->value, mem, &err) ||
         (row && lease_row_decode(&current, row->value, mem, &err)))
         return "that is not a valid lease";
-    if (want.number != current.number + 1) /* an error, so that the claim's other row stays too */
+    /* An error, so that the claim's other lease is not granted either. */
+    if (want.number != current.number + 1)
         return "the lease has changed";
     g->lease = want;
     g->lease_changed = true;

@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_GRANTS_H
 #define KITH_CONTROL_GRANTS_H
 /*
- * Grants that a majority decides, in rows that only proposers write: a job's run to a host, a slot's lease to an
- * instance, an invitation to a cluster (so that a token admits only one), and the next decision about batches to their
- * executor. The requester learns the result from the row.
+ * Exclusive grants that a majority of the voters decides, in rows that only the Paxos proposer writes. There are four
+ * kinds: a job's run to a host, a lease to an instance, an invitation to a remote cluster (so that a bridge token
+ * admits only one cluster), and the next decision about batches to their executor. The requester learns the result from
+ * the row.
  */
 #include "core/state/turn.h"
 #include "core/wire/gen/bridge.h"

@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_JOINING_H
 #define KITH_CONTROL_JOINING_H
 /*
- * Ensures that a token admits only one cluster, even if two use it concurrently at two gateways. The proposer for keys
- * grants the invitation (grants.h), with a majority of the voters. The response is the row; until it arrives, the other
- * cluster repeats its request.
+ * A bridge is a link to another cluster, set up with an invitation token. This module ensures that a token admits only
+ * one cluster, even if two use it concurrently at two gateways. The Paxos proposer grants the invitation (grants.h),
+ * with a majority of the voters. The result is the bridge's row; until it arrives, the other cluster repeats its
+ * request.
  */
 #include "core/state/turn.h"
 #include "core/wire/gen/bridge.h"

@@ -71,6 +71,7 @@ void keyfeed_begin(struct key_store *store, struct turn *t)
     }
 }
 
+/* The generated told_* structs are the entries of an update. */
 static struct told_key make_key_update(struct turn *t, struct bytes key, struct arena *mem)
 {
     struct key_view v = key_view_read(t, key, mem);
@@ -114,6 +115,7 @@ void keyfeed_flush(struct key_store *store, struct context *c, struct turn *t)
     struct told_key *keys = arena_array(&mem, KEYFEED_BATCH, sizeof(*keys));
     struct told_session *sessions = arena_array(&mem, KEYFEED_BATCH, sizeof(*sessions));
     struct told_access *access = NULL;
+    /* `anew` marks the first update of a snapshot, and `whole` the update that completes it. */
     struct effect e = {.kind = EFFECT_KEYS,
                        .keys = {.number = ++f->number,
                                 .anew = f->reset,

@@ -26,7 +26,8 @@ struct keyfeed { /* valid and off when zeroed */
 void keyfeed_deinit(struct keyfeed *f);
 /* Queues a full snapshot of the current rows. */
 void keyfeed_begin(struct key_store *store, struct turn *t);
-/* A key or its lock (table key), a session (table session, by its row's key) or a row of the rolebook has changed. */
+/* Queues an update for a changed key or lock (TABLE_ID_KEY), session (TABLE_ID_SESSION, by its row's key), role or
+ * token. */
 void keyfeed_touch(struct keyfeed *f, enum table_id table, struct bytes key);
 void keyfeed_flush(struct key_store *store, struct context *c, struct turn *t);
 bool keyfeed_is_due(const struct keyfeed *f);

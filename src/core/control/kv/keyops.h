@@ -58,8 +58,8 @@ void keyops_apply(struct keyops *o, const struct key_op *ops, uint32_t n,
 /* Whether any of `ops` touches a key that an earlier transaction in `o` has changed. */
 bool keyops_touches(const struct keyops *o, const struct key_op *ops, uint32_t n);
 
-/* Returns the rows to write as drafts (state.h), allocated in o->mem, and updates the views' timestamps. Returns 0,
- * or an error of state_draft(). */
+/* Returns the rows to write as drafts (encoded but not applied; see state.h), allocated in o->mem, and updates the
+ * views' timestamps. Returns 0, or an error of state_draft(). */
 int keyops_draft(struct keyops *o, struct bytes **ret, uint32_t *ret_n);
 
 /* Whether the key exists and has this index, in either form. */

@@ -15,7 +15,7 @@
 struct context;
 struct key_store;
 
-/* Returns when to call it again. */
+/* On a voter, proposes marking expired leases as ended. Returns the next deadline. */
 kith_time lease_expiry_settle(struct key_store *store, struct context *c, struct turn *t);
 
 #endif

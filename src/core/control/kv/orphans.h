@@ -1,18 +1,19 @@
 #ifndef KITH_CONTROL_ORPHANS_H
 #define KITH_CONTROL_ORPHANS_H
 /*
- * Sessions whose host is down. The first live host by rendezvous hashing of the session's id (place.h) handles each, as
- * long as a majority of the voters is alive (catalog/voters.h):
+ * Handles orphans: sessions whose host is down. The first live host by rendezvous hashing of the session's id (place.h)
+ * is responsible, as long as a majority of the voters is alive (catalog/voters.h).
  *
- *     a client renews it    that host takes the session over, in its own row with one more move, and counts its TTL.
- *                           If the takeover turns out to be void (session_index.h), the session ends
- *     a client ends it      it ends
- *     its TTL expires       likewise; the TTL starts again when this host becomes responsible
- *     its node is considered dead, is not restarting, and it is not `unwatched`: likewise, immediately
+ * When a client renews an orphan, the responsible host takes it over: it writes its own row with `moves` incremented,
+ * and tracks the TTL. If the takeover turns out to be void (session_index.h), the session ends.
+ *
+ * An orphan also ends on a client's request, or when its TTL expires, counted from when this host became responsible.
+ * It ends immediately if its host is dead and not restarting, unless the session is `unwatched` (independent of its
+ * host's health).
  *
  * Only the original host can delete its row. So a session that ends here leaves a row marked `ended` until its other
- * rows are gone, and a returning host deletes what was taken over. Both kinds of row are written only when all hosts
- * support them (members_feature()).
+ * rows are gone, and a returning host deletes the rows of sessions that were taken over. Both kinds of row are written
+ * only when all hosts support them (members_feature()).
  */
 #include "core/state/turn.h"
 

@@ -42,7 +42,7 @@ static void follow_set(struct renewals *r, const struct context *c, const struct
     r->set_us = t->now_us;
 }
 
-/* The index of sessions normally follows the rows only at the end of the step. */
+/* Merges a session record and indexes it immediately. The index is normally updated only at the end of the step. */
 static void merge_session(struct key_store *store, struct turn *t, struct bytes bytes)
 {
     struct arena mem = {0};
@@ -261,7 +261,8 @@ static void request_confirmations(struct key_store *store, struct context *c, st
     buf_deinit(&payload);
 }
 
-/* Confirmations by different voter sets do not add up. A new number makes late responses recognizable. */
+/* Starts over after the voter set has changed, since confirmations by different sets do not add up. The new id makes
+ * late responses recognizable. */
 static void restart_renewal(struct renewals *r, const struct context *c, struct renewal *renewal)
 {
     renewal->number = ++r->last;

@@ -50,7 +50,8 @@ void renewals_prove(struct key_store *store, const struct context *c, const stru
 void renewals_on_request(struct key_store *store, struct context *c, struct turn *t,
                          const struct incoming *in);
 void renewals_on_response(struct key_store *store, struct context *c, const struct incoming *in);
-/* Returns when to call it again. */
+/* Requests missing confirmations, and answers the renewals that are confirmed or have failed. Returns the next
+ * deadline. */
 kith_time renewals_settle(struct key_store *store, struct context *c, struct turn *t);
 
 /* A voter's part in a lock release: stores ask->records, and lists in ret->kept the sessions whose locks must not be

@@ -15,7 +15,9 @@ struct session_place {
     TREE_ENTRY(session_place) by_id;
     struct ulid id, node;
     struct ulid taken_from; /* not zero: a takeover that no majority has confirmed yet */
+    /* `moves` increases whenever another host takes the session over or ends it. */
     uint32_t ttl_ms, moves;
+    /* `unwatched`: the session outlives the death of its host. */
     bool ended, expired, unwatched;
     uint64_t proven_set;    /* renewals.h: no voter set before this one has released its locks */
     kith_time confirmed_us; /* renewals.h: when this voter last confirmed a renewal; 0: never */

@@ -243,7 +243,8 @@ static void end_own_session(struct key_store *store, struct context *c, struct t
     arena_deinit(&mem);
 }
 
-/* Never revive a session that other hosts consider ended. */
+/* Ends this host's sessions that depend on its health. Other hosts already consider them ended, so they must not
+ * revive. */
 static void end_watched(struct key_store *store, struct context *c, struct turn *t)
 {
     struct session_row value;
@@ -293,6 +294,7 @@ void sessions_reply(struct key_store *store, struct context *c, struct turn *t,
                     const struct incoming *in, bool forwarded, const struct ulid *id,
                     const struct session_row *row)
 {
+    /* `told` is the number of the keyfeed update that makes the change visible over HTTP. */
     struct session_told response = {.id = *id,
                                     .node = c->self,
                                     .session = *row,

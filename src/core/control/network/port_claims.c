@@ -11,6 +11,7 @@ static uint32_t address_of(const struct published_port *p)
     return address;
 }
 
+/* A claim covers the ports from `port` to `port + more`. */
 unsigned port_overlap(const struct published_port *a, const struct published_port *b)
 {
     unsigned first = a->port > b->port ? a->port : b->port;

@@ -27,6 +27,7 @@ static bool reserve_index(struct pool *p, uint32_t index)
     return true;
 }
 
+/* Marks ports as used. `more` is the number of consecutive ports after the first. */
 static void mark_ports(struct pool *p, const struct published_port *want, uint32_t first)
 {
     for (uint32_t port = first; port <= first + want->more && port <= PORT_PUBLISHED_LAST; port++) {

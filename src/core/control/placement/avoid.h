@@ -1,7 +1,8 @@
 #ifndef KITH_CONTROL_AVOID_H
 #define KITH_CONTROL_AVOID_H
 /*
- * Hosts that refused a slot or failed to run it. They are avoided for a backoff period that doubles each time.
+ * Tracks hosts that refused a slot (one replica position of a service) or failed to run it. Placement avoids such a
+ * host for a backoff period that doubles each time.
  */
 #include "core/control/catalog/instances.h"
 #include "lib/base/time.h"

@@ -15,7 +15,8 @@ static struct backup_scope make_scope(const struct slot *slot, struct backup_par
     return scope;
 }
 
-/* Returns false if the slot has never started. */
+/* Adds the slot's data directory, which is identified by its lineage id. Returns false if the slot has never
+ * started. */
 static bool add_directory(struct backup_scope *scope, struct backup_part *parts,
                           const struct catalog *c, const struct service_spec *spec,
                           const struct placement *p)

@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_BACKUP_SCOPE_H
 #define KITH_CONTROL_BACKUP_SCOPE_H
-/* Which host has the data that each backup of a service covers (catalog/backup_rows.h). */
+/* Computes the scopes of a service's backups (catalog/backup_rows.h). A scope lists the data directory and volumes
+ * of one slot (replica position), and the host that has them. */
 #include "core/control/catalog/backup_rows.h"
 
 struct backup_scope {

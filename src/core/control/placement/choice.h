@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_CHOICE_H
 #define KITH_CONTROL_CHOICE_H
 /*
- * Chooses the host for a slot: the best-ranked host in the tally (per-host resource accounting, rank.h) that no rule
- * excludes. The same rules make placement decisions (place.h), explain why a host does not have a slot, and predict the
- * effect of losing hosts (what_if.h).
+ * Chooses the host for a vacancy: a slot (replica position) that needs an instance. It picks the best-ranked host in
+ * the tally (per-host resource accounting, rank.h) that no rule excludes. The same rules make placement decisions
+ * (place.h), explain why a host does not have a slot, and predict the effect of losing hosts (what_if.h).
  */
 #include "core/control/placement/rank.h"
 #include "core/control/placement/vacancy.h"

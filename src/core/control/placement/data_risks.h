@@ -14,7 +14,7 @@ struct volume_risk {
     uint64_t copy_age_ms; /* age of that standby's copy */
 };
 
-/* Lists the volumes that are `copied` or `unavailable`, in `mem`. Returns the count. */
+/* Lists the volumes that are `replicated` or `unavailable`, in `mem`. Returns the count. */
 uint32_t data_risks_volumes(const struct volume_risk **ret, const struct catalog *c,
                             const struct turn *t, struct arena *mem);
 

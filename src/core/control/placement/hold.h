@@ -1,12 +1,13 @@
 #ifndef KITH_CONTROL_HOLD_H
 #define KITH_CONTROL_HOLD_H
 /*
- * Tracks a slot's persistent data: its identity, the host that holds it, and whether it binds the slot to that host.
+ * Tracks the persistent data of a slot (one replica position of a service): its identity, the host that holds it, and
+ * whether it binds the slot to that host.
  *
  * Data is identified by its lineage, a ULID whose timestamp is the creation time. A slot starts a new lineage whenever
  * it does not start from the directory on the last host that accepted it. The placement names the lineage that the
- * instance should have, and the instance's host reports the actual one. A directory of another lineage is retained but
- * not used, so older state never replaces newer state.
+ * instance should have, and the instance's host reports the actual lineage. A directory of another lineage is retained
+ * but not used, so older state never replaces newer state.
  *
  * With `data: state` the slot waits for the host that has the data, even if that host left or was forgotten, until the
  * service's timeout expires or a user abandons the data. A cache does not bind its slot.
@@ -14,7 +15,7 @@
  * With `partition: owner` a slot likewise stays with a lost host, regardless of data, until that host returns, leaves
  * or is forgotten.
  *
- * Otherwise a slot is bound to the home of its named volumes, if it has any (catalog/volumes.h). While its data
+ * Otherwise a slot is bound to the host of its named volumes, if it has any (catalog/volumes.h). While its data
  * directory is itself a volume (storage/directory_volumes.h), that volume determines where the data is.
  *
  * Lineages are tracked only for services with `data: state` or ${data}.

@@ -125,6 +125,7 @@ static bool write_placement(struct context *c, struct turn *t, const struct serv
         row->to = previous->row.to;
     if (s->job && ulid_equal(&row->to, &row->data_node)) /* the data has arrived */
         row->to = (struct ulid){0};
+    /* `fared` is the slot's history of good and bad starts on each host. */
     if (spec && spec->strategy == STRATEGY_ADAPTIVE) {
         row->fared_n = placement_history_next(&c->catalog, previous, &row->node, history);
         row->fared = history;
@@ -169,6 +170,7 @@ void place_confirm(struct context *c, struct turn *t, const struct vacancy *v)
         .reasons_n = 1,
     };
 
+    /* `answers` records that the instance still responds although its daemon is down. */
     if (v->kind == VACANCY_RESPONDING)
         row.answers = members_get(c->catalog.members, &row.node)->incarnation;
     (void)place_write(c, t, v->service, &v->slot, &row);

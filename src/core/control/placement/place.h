@@ -1,10 +1,12 @@
 #ifndef KITH_CONTROL_PLACE_H
 #define KITH_CONTROL_PLACE_H
 /*
- * Places instances. One live member, the service's coordinator (coordinator.h), decides for each service. It keeps
- * every slot filled as long as a suitable host exists, withdraws surplus slots, highest first, and cleans up after a
- * removed service. A decision is one row per slot, with an epoch one higher than the previous one, so a merge keeps
- * exactly one of two coordinators' decisions.
+ * The scheduler. A slot is one replica position of a service, and a placement is the row that assigns a slot to a host.
+ *
+ * One live member, the service's coordinator (coordinator.h), decides for each service. It keeps every slot filled as
+ * long as a suitable host exists, withdraws surplus slots, highest first, and cleans up after a removed service. Each
+ * placement has a higher epoch than its predecessor. If two coordinators decide concurrently, a merge keeps exactly one
+ * of their rows.
  *
  * vacancy.h determines when a slot needs a decision: running instances stay where they are, and nothing moves because a
  * host has returned.

@@ -14,7 +14,8 @@ uint64_t rank_score(const struct ulid *service, const struct ulid *node, uint32_
 uint32_t rank_weight(const struct member *m);
 
 /* The CPU, memory and disk that may be reserved on a host, from its member row. 0 means unknown, and is not
- * enforced. Older hosts report no `claims`, and offer their whole capacity and unlimited disk. */
+ * enforced. `claims` is the host's limit for reservations. Older hosts do not report it, and offer their whole
+ * capacity and unlimited disk. */
 struct resources tally_allocatable(const struct resources *capacity,
                                    const struct resources *claims);
 
@@ -44,7 +45,8 @@ struct tally_host {
     int64_t cost;         /* device fragmentation cost (fragment.h) */
     int64_t price;        /* strategy cheap: tags_cost() */
     uint32_t starts, bad,
-        bad_quarters; /* strategy adaptive (placement_history.h); bad_quarters is 4 * bad / starts */
+        /* For the adaptive strategy (placement_history.h). bad_quarters is 4 * bad_starts / starts. */
+        bad_quarters;
 };
 
 /* Computed lazily, because that walks all placements and most checks of a service find no slot to fill. */

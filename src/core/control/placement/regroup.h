@@ -24,7 +24,7 @@ struct regroup {         /* valid when zeroed */
 /* Whether the service may be moved automatically. Jobs and per-host, stateful and `partition: owner` services are
  * left to the operator. */
 bool regroup_can_move(const struct service_spec *spec);
-/* Returns the next deadline. */
+/* Checks the rules if a check is due, and starts moves. Returns the next deadline. */
 kith_time regroup_settle(struct place *place, struct regroup *r, struct context *c, struct turn *t);
 
 #endif

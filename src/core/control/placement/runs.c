@@ -271,7 +271,8 @@ static void track_placed_run(struct place *place, struct context *c, struct turn
                      "the run has finished");
         break;
     case RUN_NEEDS_HOST:
-        /* Otherwise two coordinators with different views of the hosts would overwrite each other in a tight loop. */
+        /* Delay the reassignment, or two coordinators with different views of the hosts would overwrite each other
+         * in a tight loop. */
         if (age_us(t, p) < PLACE_RETRY)
             schedule_check(place, t, PLACE_RETRY - age_us(t, p));
         else
@@ -323,7 +324,8 @@ static bool is_due_once(const struct job *j, struct ulid *ret, int64_t *ret_ms)
            *ret_ms > j->claims.floor_ms;
 }
 
-/* The run of a `once` job was granted, but the placement that named its host has lost against an empty one. */
+/* Places a `once` job's granted run on its host again, after an empty placement has overwritten the original.
+ * Returns false if that is not needed. */
 static bool resume_once(struct context *c, struct turn *t, struct job *j, const struct ulid *id)
 {
     const struct job_run *run = j->spec->kind == JOB_KIND_ONCE ? claims_find(&j->claims, id) : NULL;

@@ -25,7 +25,7 @@
 
 struct context;
 
-/* Called by the coordinator of an active job. Lowers place->runs_us to the next deadline. */
+/* Called by the coordinator of an active job. Lowers place->job_check_us to the next deadline. */
 void runs_settle(struct place *place, struct context *c, struct turn *t, struct service *s);
 
 /* Starts a run of an active job now. Any host may call this. Returns NULL if the run was placed, or else an error

@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_SLOT_MOVES_H
 #define KITH_CONTROL_SLOT_MOVES_H
 /*
- * The history in a placement, for `kith blame`: the command that caused it, and the slot's last changes of host. A
- * slot's first row has no such list. Neither has a job's, since each run gets its host separately.
+ * Maintains the history in a placement row, for `kith blame`: the command that caused the placement, and the slot's
+ * recent moves between hosts. A slot's first placement has no list of moves. Neither do a job's placements, since each
+ * run is placed separately.
  */
 #include "core/control/common/context.h"
 

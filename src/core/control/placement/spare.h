@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_SPARE_H
 #define KITH_CONTROL_SPARE_H
 /*
- * Healthy instances that their own slot does not need, because it has another instance or is beyond the count. Instead
- * of stopping, such an instance takes over a slot that lacks a healthy one. This does not apply to services that use
- * ${slot} or have persistent data (hold.h), whose instances are tied to their slots.
+ * Finds spares: healthy instances that their own slot (replica position) does not need, because the slot has another
+ * instance or is beyond the service's count. Instead of stopping, a spare takes over a slot that lacks a healthy
+ * instance. Services that use ${slot}, have persistent data (hold.h) or are not `partition: available` have no spares.
  */
 #include "core/control/catalog/service_status.h"
 

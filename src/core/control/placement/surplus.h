@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_SURPLUS_H
 #define KITH_CONTROL_SURPLUS_H
 /*
- * Withdraws the placements of slots that a service no longer needs, highest slots first. Instead of stopping, a healthy
- * instance takes over a lower slot that has none.
+ * Withdraws the placements of slots (replica positions) that a service no longer needs, highest slots first. Instead of
+ * stopping, a healthy instance may take over a lower slot that has no healthy instance (spare.h).
  */
 #include "core/control/catalog/service_status.h"
 #include "core/state/turn.h"

@@ -44,7 +44,7 @@
 
 /* Decisions are deferred this long after a member joins; see vacancy_joined(). */
 #define PLACE_HOLD     (1 * KITH_SEC)
-#define PLACE_HOLD_MAX (5 * KITH_SEC) /* limit of the hold while members keep joining */
+#define PLACE_HOLD_MAX (5 * KITH_SEC) /* limit of that delay while members keep joining */
 /* Initial delay before overriding another coordinator's decision, from that decision's timestamp. */
 #define PLACE_CONTEST         (1 * KITH_SEC)
 #define CONTEST_MAX           6 /* doublings of PLACE_CONTEST, to 64 s */
@@ -73,15 +73,15 @@ struct place { /* valid when zeroed */
     struct contest *contests;
     size_t contests_n;
     kith_time joined_us;       /* when a member last became alive, or this daemon started */
-    int64_t joined_ms;         /* joined_us by the wall clock */
+    int64_t joined_ms;         /* last_join_us by the wall clock */
     kith_time joining_from_us; /* start of the current burst of joins */
     kith_time at_us;           /* when to recheck all services */
     kith_time runs_us;         /* when to recheck jobs; KITH_NEVER if there are none */
-    kith_time surge_until_us;  /* see control_surge() */
-    kith_time filled_us;       /* time of the turn that `filled` refers to */
-    uint32_t filled;           /* slots that got a host in this turn */
-    uint32_t failed_fills;     /* consecutive slots of the current service that found no host */
-    bool no_spare;             /* the current service has no spare instance */
+    kith_time surge_until_us; /* end of the current burst of instance starts; see control_surge() */
+    kith_time filled_us;      /* time of the turn that `filled` refers to */
+    uint32_t filled;          /* slots that got a host in this turn */
+    uint32_t failed_fills;    /* consecutive slots of the current service that found no host */
+    bool no_spare;            /* the current service has no spare instance */
 };
 
 /* How much longer a live host has to report on an instance that was placed `age_us` ago; 0 after the timeout. */
@@ -95,6 +95,7 @@ enum vacancy_kind {
     VACANCY_FREE,       /* the slot needs a host */
 };
 
+/* The result of evaluating one slot (replica position) of a service. */
 struct vacancy {
     struct service *service;
     struct slot slot;

@@ -24,6 +24,7 @@ void acceptor_deinit(struct acceptor *h)
 static void save_acceptor(const struct acceptor *h, struct turn *t)
 {
     struct buf value = {0};
+    /* In rows and messages, `held` means accepted and `shown` means committed. */
     struct held_row row = {.promised = h->promised,
                            .held = h->accepted,
                            .number = h->number,
@@ -175,7 +176,7 @@ static void handle_prepare(struct acceptor *h, struct turn *t, const struct keys
     read_rows(t->state, request, ret, mem);
 }
 
-/* A request that a later one overtook is refused, but a duplicate is not. */
+/* Whether a later value of the same ballot is already accepted. False for a duplicate request. */
 static bool is_late(const struct acceptor *h, const struct keys_ask *request)
 {
     return ballot_compare(&request->ballot, &h->accepted) == 0 && request->number < h->number;
@@ -285,6 +286,7 @@ static bool agree_on_set(struct context *c, struct turn *t, const struct keys_as
     if (request->set != own->stamp)
         acceptor_learn_set(c, t, request->voters);
     ret->set = own->stamp;
+    /* A commit is valid under any voter set. */
     if (request->phase == KEYS_PHASE_SHOW)
         return true;
     ret->refused = own->stamp && request->set != own->stamp &&
@@ -322,11 +324,13 @@ bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
         ret->promised = h->promised;
         return true;
     }
+    /* The phases READ, HOLD and SHOW are Paxos prepare, accept and commit. */
     switch (request->phase) {
     case KEYS_PHASE_READ:
         handle_prepare(h, t, request, ret, mem);
         if (!ret->refused)
             renewals_check_ending(store, c, t, request, ret, mem);
+        /* `level` requests digests, which the proposer compares before changing the voter set. */
         if (request->level && !ret->refused)
             add_digests(c, t, ret, mem);
         break;

@@ -50,8 +50,8 @@ void acceptor_read_set(struct context *c, struct turn *t);
 /* Orders by round, then by node. Returns < 0, 0 or > 0. */
 int ballot_compare(const struct ballot *a, const struct ballot *b);
 
-/* Executes a proposer's request. The response points into `mem` or into memory that is valid for this turn. Returns
- * false, for no response, if the request cannot be executed or this member has no vote. */
+/* Executes a proposer's request (keys_ask). The response (keys_told) points into `mem` or into memory that is valid
+ * for this turn. Returns false, for no response, if the request cannot be executed or this member has no vote. */
 bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
                      const struct keys_ask *request, struct keys_told *ret, struct arena *mem);
 /* Handles keys_ask from another host's proposer. */

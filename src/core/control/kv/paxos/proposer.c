@@ -178,6 +178,7 @@ static void begin_prepare(struct key_store *store, struct context *c, struct tur
         k->number = 0;
         k->ballot_valid = true;
     }
+    /* `level` asks the voters for digests of their rows (voting.h). */
     k->changes_voters = request.level = changes_voters;
     if (changes_voters) {
         store->voting.at_us = t->now_us + VOTING_RETRY; /* the retry, in case no set is decided */
@@ -201,7 +202,7 @@ static bool is_last_value_committed(const struct proposer *k)
     return own || k->accepted_commits >= proposer_needed(k) || k->records_n == 0;
 }
 
-/* Computes the value to propose in k->records. Returns false if there is nothing to write. */
+/* Computes the value to propose in p->records. Returns false if there is nothing to write. */
 static bool choose_value(struct key_store *store, struct context *c, struct turn *t)
 {
     struct proposer *k = &store->proposer;
@@ -296,6 +297,7 @@ static void finish_round(struct key_store *store, struct context *c, struct turn
 
 /* ---- responses ---- */
 
+/* In a response, `held` means accepted and `shown` means committed. */
 static void copy_accepted(struct proposer *k, const struct keys_told *response)
 {
     k->records = arena_array(&k->mem, response->held_records_n, sizeof(*k->records));

@@ -68,7 +68,7 @@ struct proposer {                           /* valid and idle when zeroed */
     bool ballot_valid; /* no voter has refused `ballot`, so it can be reused */
     struct ballot ballot, committed;
     uint64_t committed_set; /* the voter set under which a majority last committed a value */
-    /* Of the last value proposed; of the last one a majority committed. */
+    /* Sequence numbers, within a ballot, of the last value proposed and the last that a majority committed. */
     uint64_t number, committed_number;
     uint64_t round;       /* the highest round seen */
     uint64_t correlation; /* of this phase's requests */

@@ -12,7 +12,7 @@ struct proposer_work {
     struct change_keys *requests; /* in batch order; a malformed request has no operations */
     struct keyops_outcome *outcomes;
     struct keyops ops;
-    /* Of the proposed records, for forwarded requests; NULL: not decoded yet. */
+    /* The keys of the proposed records, needed for forwarded requests; NULL: not decoded yet. */
     struct bytes *keys;
     struct ulid ending[PROPOSER_BATCH_OPS]; /* sessions whose locks are to be released */
     bool vetoed[PROPOSER_BATCH_OPS];        /* a voter objects to that release (renewals.h) */

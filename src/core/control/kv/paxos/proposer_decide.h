@@ -14,13 +14,13 @@ struct key_store;
 void proposer_batch(struct proposer *k, const struct state *state, struct keys_ask *prepare);
 
 /* Evaluates the batch. Requests that write nothing are answered. Requests that touch keys changed earlier in the
- * batch are requeued. Returns true if any remain, with the rows to propose in k->records. */
+ * batch are requeued. Returns true if any remain, with the rows to propose in p->records. */
 bool proposer_decide(struct key_store *store, struct context *c, struct turn *t);
 
 /* Answers the remaining requests of the batch once their rows are decided. */
 void proposer_reply_batch(struct key_store *store, struct turn *t);
 
-/* Prepares an unfinished value in k->records for being proposed again. Drops records that predate the last tombstone
+/* Prepares an unfinished value in p->records for being proposed again. Drops records that predate the last tombstone
  * collection and whose key is absent: that key was deleted. Restamps records from a clock far ahead, which would
  * block all decisions until that time. Returns false if this host cannot write now. */
 bool proposer_adopt(struct proposer *k, struct turn *t);

@@ -60,7 +60,7 @@ void proposer_poll_send(struct key_store *store, struct context *c, struct turn 
 {
     struct proposer *k = &store->proposer;
     uint64_t before = effects_wait(t->out, k->token);
-    /* Otherwise current voters may not be in this round's set. */
+    /* If the voter set has changed during the round, add no recipients: they may not be in this round's set. */
     bool same = k->set == c->catalog.voters.stamp;
 
     for (const struct member *m = members_first(c->catalog.members); m;

@@ -40,7 +40,7 @@ static void plan_first_set(const struct context *c, struct voters *ret)
 
 /* ---- the next set ---- */
 
-struct away { /* the voters that have been down for at least away_us */
+struct away { /* the voters that have been down for at least down_limit_us */
     uint32_t n, longest;
     kith_time since_us; /* of the voter at index `longest` */
     kith_time at_us;    /* when the next voter reaches that limit */
