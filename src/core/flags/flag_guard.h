@@ -19,6 +19,7 @@
 #include "core/flags/flag_tally.h"
 #include "lib/base/buf.h"
 
+/* Thresholds for FLAG_VERDICT_WORSE and FLAG_VERDICT_DOUBTFUL, as log2 of the likelihood ratio. */
 #define FLAG_GUARD_SURE_BITS  11
 #define FLAG_GUARD_DOUBT_BITS 3
 #define FLAG_GUARD_EVENTS     10u /* min errors for a rollback; fewer may be one user's retries */
@@ -30,7 +31,8 @@ enum flag_verdict {
     FLAG_VERDICT_WORSE
 };
 
-/* Compares `arm` with `baseline`. Unless the verdict is FLAG_VERDICT_FINE, appends the measurements to *why. */
+/* Compares `arm`, the results for the value under test, with `baseline`. Unless the verdict is FLAG_VERDICT_FINE,
+ * appends the measurements to *why. */
 enum flag_verdict flag_guard(const struct flag_tally *arm, const struct flag_tally *baseline,
                              struct buf *why);
 

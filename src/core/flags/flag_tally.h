@@ -11,6 +11,7 @@
 struct flag_tally { /* valid and empty when zeroed */
     uint64_t requests, errors;
     struct histogram latency;
+    /* The number of reported scores, their sum, and the 128-bit sum of their squares. */
     uint64_t scores;
     int64_t sum;
     uint64_t squares_high, squares_low;
@@ -18,10 +19,11 @@ struct flag_tally { /* valid and empty when zeroed */
 
 /* Counts one report. Its score must be within FLAG_SCORE_MAX. */
 void flag_tally_count(struct flag_tally *t, const struct flag_report *report);
+/* Adds another tally, given in its wire format. `arm->took` is the latency histogram. */
 void flag_tally_add(struct flag_tally *t, const struct flag_arm *arm);
 /* Halves the request, error and latency counts. Scores are unchanged. */
 void flag_tally_decay(struct flag_tally *t);
-/* The result points into the tally. */
+/* Converts the tally to its wire format. The result points into the tally. */
 struct flag_arm flag_tally_arm(const struct flag_tally *t);
 
 #endif

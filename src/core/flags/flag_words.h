@@ -17,7 +17,7 @@
 
 #define FLAG_SPACE "\4"     /* namespace of flag rows in the lookup file */
 #define FLAG_PPM   1000000u /* 100 % of users */
-#define FLAG_ARMS  4u       /* max values in an experiment */
+#define FLAG_ARMS  4u       /* max arms: the values that an experiment compares */
 
 enum flag_head_words {
     FLAG_AT_HEAD = 0,  /* enum flag_kind (8 bits), rule count (8), arm count (8), FLAG_HEAD_* */

@@ -43,7 +43,7 @@ void gossip_link(struct gossip *g, struct turn *t, const struct event_link *link
 /* Called for every changed row, after members_changed(); `before` is NULL when no member changed. */
 void gossip_changed(struct gossip *g, struct turn *t, const struct row *row,
                     const struct member *before);
-/* The current ring keys. */
+/* The current ring keys: the CURVE key pair that all members share. */
 const struct ring_keys *gossip_ring(const struct gossip *g);
 /* Valid until gossip_free(). */
 const struct first_start *gossip_first_start(const struct gossip *g);
@@ -64,8 +64,9 @@ void gossip_forward_now(struct gossip *g, kith_time now_us);
  * detector. */
 void gossip_sample(struct gossip *g, struct turn *t, const struct event_sample *sample);
 void gossip_checked(struct gossip *g, struct turn *t, const struct event_checked *checked);
-/* Whether this peer was forgotten and has exported its own writes. The caller must then drop all rows
- * (state_start_empty()), store *ret_stamp as the local row REJOIN_LOCAL, and restart the daemon. */
+/* Whether this peer was forgotten (removed from the cluster's member list) and has exported its own writes. The
+ * caller must then drop all rows (state_start_empty()), store *ret_stamp as the local row REJOIN_LOCAL, and restart
+ * the daemon. */
 bool gossip_starts_empty(const struct gossip *g, uint64_t *ret_stamp);
 /* Announces in this peer's member row that it leaves. `back_us` is the expected absence, or 0 to leave permanently. */
 void gossip_leave(struct gossip *g, struct turn *t, kith_time back_us);

@@ -189,8 +189,8 @@ static bool may_return(const struct member *m)
     return m && !m->forgotten && m->state != MEMBER_STATE_LEFT;
 }
 
-/* A host that is gone cannot delete its own row. The minimum age protects a host whose member row has not arrived
- * yet. */
+/* Deletes at most one status row of a host that is gone, and so cannot delete the row itself. The minimum age
+ * protects a host whose member row has not arrived yet. */
 static void delete_orphan(struct context *c, struct turn *t, struct arena *mem)
 {
     struct bytes prefix = bytes_str(TELEMETRY_KEY "/");

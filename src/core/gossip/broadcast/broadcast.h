@@ -74,8 +74,9 @@ void broadcast_stop(struct broadcast *s);
 void broadcast_originate(struct broadcast *s, struct turn *t, const struct bytes *records,
                          uint32_t records_n);
 
-/* Handles the messages `cast`, `have` and `graft`, and returns false for other kinds. For a new `cast`, *ret_new has
- * the rows to merge, in `mem`; otherwise it is empty. The caller must then call broadcast_forward(). */
+/* Handles the messages `cast` (a broadcast), `have` (an announcement) and `graft` (a pull), and returns false for
+ * other kinds. For a new `cast`, *ret_new has the rows to merge, in `mem`; otherwise it is empty. The caller must
+ * then call broadcast_forward(). */
 bool broadcast_receive(struct broadcast *s, struct turn *t, const struct incoming *in,
                        struct arena *mem, struct cast *ret_new);
 
@@ -89,6 +90,7 @@ bool broadcast_is_behind(const struct broadcast *s);
 /* Flushes the forwarding queues at the next time event, which becomes due immediately. */
 void broadcast_forward_now(struct broadcast *s, kith_time now_us);
 
+/* Call when a neighbour is removed. `slot` is its index in struct neighbours. */
 void broadcast_link_down(struct broadcast *s, int slot);
 /* Announces the recent broadcasts to a new neighbour. */
 void broadcast_link_up(struct broadcast *s, struct turn *t, int slot);

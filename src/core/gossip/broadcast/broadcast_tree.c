@@ -391,7 +391,8 @@ static bool has_lowest_id(const struct broadcast_tree *tr)
 void broadcast_tree_time(struct broadcast_tree *tr, struct turn *t)
 {
     if (t->now_us >= tr->choose_us) {
-        /* Also if the neighbour with the new round has lost its path since. */
+        /* Clear the timer here, because adopt_round() does nothing if the neighbour with the new round has lost its
+         * path since. */
         tr->choose_us = KITH_NEVER;
         adopt_round(tr, t, &tr->root, newest_round(tr));
     }

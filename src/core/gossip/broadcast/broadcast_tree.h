@@ -71,7 +71,7 @@ void broadcast_tree_init(struct broadcast_tree *tr, struct core *core,
 void broadcast_tree_start(struct broadcast_tree *tr, struct turn *t);
 void broadcast_tree_stop(struct broadcast_tree *tr);
 
-/* Call when a slot loses or gains its neighbour. */
+/* Call when a slot (an index in struct neighbours) loses or gains its neighbour. */
 void broadcast_tree_link_down(struct broadcast_tree *tr, struct turn *t, int slot);
 void broadcast_tree_link_up(struct broadcast_tree *tr, struct turn *t, int slot);
 

@@ -34,7 +34,7 @@ void cast_queue_send(struct cast_queue *q, const struct neighbours *links, struc
 void cast_queue_add(struct cast_queue *q, const struct neighbours *links, struct turn *t, int slot,
                     struct bytes payload)
 {
-    /* So a payload over the limit is always alone in the queue, and goes as `cast`. */
+    /* This also ensures that an oversized payload is alone in the queue, and is sent as a single `cast`. */
     if (q->count == CASTS_PAYLOADS_MAX_ITEMS || q->payloads.len + payload.len > CAST_QUEUE_BYTES)
         cast_queue_send(q, links, t, slot);
     buf_append(&q->payloads, payload.data, payload.len);

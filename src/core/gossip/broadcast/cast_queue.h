@@ -15,7 +15,8 @@ struct cast_queue {
     uint32_t count;
 };
 
-/* Appends an encoded `cast`. If that would exceed the limits of a frame, the queue is sent first. */
+/* Appends an encoded `cast` (a broadcast) for the neighbour with the index `slot` in `links`. If that would exceed
+ * the limits of a frame, the queue is sent first. */
 void cast_queue_add(struct cast_queue *q, const struct neighbours *links, struct turn *t, int slot,
                     struct bytes payload);
 /* Empties the queue: a single broadcast goes as `cast`, and several as `casts`. */

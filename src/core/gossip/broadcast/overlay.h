@@ -31,7 +31,7 @@
 
 struct overlay;
 
-/* Borrows `detect`, to relay verdicts over its probe connections. */
+/* Borrows `detect`, to relay verdicts (rows that declare a member dead) over its probe connections. */
 struct overlay *overlay_new(struct core *core, struct detect *detect);
 void overlay_free(struct overlay *o);
 

@@ -22,7 +22,8 @@ struct relay *relay_new(struct core *core, const struct neighbours *links, struc
                         struct broadcast *broadcast);
 void relay_free(struct relay *r);
 
-/* Call for each changed row. `member_changed`: the row changed a member. */
+/* Call for each changed row. `member_changed`: the row changed a member. A verdict (a row that declares a member
+ * dead) that changed no member is not urgent. */
 void relay_changed(struct relay *r, struct turn *t, const struct row *row, bool member_changed,
                    bool partial);
 /* Broadcasts this peer's own changes, given as a `rows` payload. */

@@ -14,7 +14,8 @@ struct clone_check;
 struct clone_check *clone_check_new(void);
 void clone_check_free(struct clone_check *b);
 
-/* Records a member row. Returns true if it reveals a new clone. */
+/* Records a member row. `boot` identifies one run of the member's daemon. Returns true if the row reveals a new
+ * clone. */
 bool clone_check_row(struct clone_check *b, const struct ulid *id, uint64_t incarnation,
                      const struct ulid *boot);
 

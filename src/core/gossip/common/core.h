@@ -3,6 +3,9 @@
 /*
  * The state that the parts of src/core/gossip share: this peer's identity, the resources that it may use, and its
  * counters. There is one per peer. gossip.c owns it, and the parts borrow it for their lifetime.
+ *
+ * A verdict is a row that declares a member dead, or forgets it (removes it from the member list). A step is the
+ * handling of one event.
  */
 #include "core/gossip/common/clone_check.h"
 #include "core/gossip/common/coordinates.h"
@@ -86,8 +89,8 @@ struct core {
     bool leaving; /* has announced its departure */
     /* A newly admitted peer opens no long-lived connections before this time. 0 for other peers. */
     kith_time settles_us;
-    kith_time settles_latest_us; /* upper limit when further joins postpone settles_us */
-    /* The seed that admitted this peer. It is sent membership changes until settles_us. */
+    kith_time settles_latest_us; /* upper limit when further joins postpone connect_after_us */
+    /* The seed that admitted this peer. It is sent membership changes until connect_after_us. */
     struct buf seed_uri;
     bool from_seed; /* this step's frame came from that seed */
     struct newcomers newcomers;

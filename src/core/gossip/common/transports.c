@@ -3,7 +3,8 @@
 #include "lib/base/mem.h"
 #include "lib/base/tree.h"
 
-/* Failover state for a member that has several transports. */
+/* Failover state for a member that has several transports. The index of the transport in use is the field `path` of
+ * struct member. */
 struct path {
     struct ulid id;
     kith_time unanswered_since_us; /* 0 if no probe is outstanding */

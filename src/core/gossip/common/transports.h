@@ -35,6 +35,8 @@ void transports_on_probe_sent(struct transports *w, const struct turn *t, const 
 /* Call for each probe ack. Returns true if this module sent the probe. */
 bool transports_on_ack(struct transports *w, struct turn *t, const struct incoming *in,
                        const struct probe_ack *ack);
+/* Call when a connection opens or closes. If a live member has several transports and its current connection closed,
+ * probes all of them. */
 void transports_link(struct transports *w, struct turn *t, const struct event_link *link);
 
 /* Pops a member whose transport has changed, or returns false if there is none. Call it after each of the functions

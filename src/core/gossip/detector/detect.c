@@ -201,7 +201,8 @@ static void on_verdict_timer(struct detect *d, struct turn *t, struct probe_stat
 #define TIMEOUT_CLOSED_WAN (2000 * KITH_MS)
 /* Interval for repeating a failure report. */
 #define REPORT_INTERVAL (3 * KITH_SEC)
-/* A member that is not a subject is probed for this long after another observer reports it. */
+/* A subject is a member that this peer observes. Any other member is probed for this long after another observer
+ * reports it. */
 #define EXTRA_WATCH_TTL (5 * KITH_SEC)
 /* A new subject gets its first probe within this time instead of at the next tick, because fast detection needs an
  * open connection. The delay is random, to spread the handshakes when a cluster starts. */

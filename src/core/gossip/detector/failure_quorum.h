@@ -43,13 +43,14 @@ struct failure_quorum {
 /* The quorum when `left` of a member's `observers` are not excluded. */
 size_t failure_quorum_size(size_t observers, size_t left);
 
-/* Sends to a watched member on an existing probe connection: outbound for a subject, otherwise inbound. */
+/* Sends to a watched member on an existing probe connection: outbound for a subject (a member that this peer
+ * observes), otherwise inbound. */
 void failure_quorum_send(const struct failure_quorum *q, struct turn *t,
                          const struct probe_state *w, enum wire_kind kind, struct bytes payload);
 /* Reports to the other observers that the member is suspected, or no longer is. */
 void failure_quorum_report(struct failure_quorum *q, struct turn *t, struct probe_state *w,
                            bool missing);
-/* Records another observer's report. */
+/* Records another observer's failure report, the message `miss`. */
 void failure_quorum_on_report(struct failure_quorum *q, struct turn *t, const struct incoming *in,
                               const struct miss *m, struct probe_state *w);
 /* The number of other observers that currently suspect the member. */

@@ -58,7 +58,6 @@ TREE_HEAD(probe_state_tree, probe_state);
 
 /* NULL if absent. */
 struct probe_state *probe_state_find(struct probe_state_tree *tree, const struct ulid *id);
-/* Creates it if absent. */
 struct probe_state *probe_state_get(struct probe_state_tree *tree, const struct ulid *id);
 struct probe_state *probe_state_first(struct probe_state_tree *tree);
 struct probe_state *probe_state_next(struct probe_state *w);

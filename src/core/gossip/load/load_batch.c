@@ -29,6 +29,7 @@ struct host_lists {
 
 _Static_assert(HOSTS_MAX <= UINT16_MAX, "a host's number has two bytes while a batch is made");
 
+/* A key is the host's hash, followed by 16 bits that identify an endpoint, or are 0 for the host itself. */
 static uint32_t host_of(uint64_t key)
 {
     return (uint32_t)(key >> 16);

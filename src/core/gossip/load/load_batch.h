@@ -11,7 +11,7 @@
 struct load_target {
     uint8_t not_from;            /* skip entries from this source, which already has them */
     bool all;                    /* include unchanged entries, for a new receiver */
-    const struct roster *roster; /* this peer's roster */
+    const struct roster *roster; /* this peer's ordered list of members (roster.h) */
     /* The receiver's roster digest, or 0 if unknown. If it matches this peer's, hosts are identified by index. */
     uint32_t remote_digest;
 };

@@ -80,7 +80,7 @@ static void add_load_topic(struct load_needs *w, struct bytes service)
         w->topics[w->n++] = topic;
 }
 
-/* Adds the topics of this instance's dependencies. The caller frees w->mem. */
+/* Adds the topics of this instance's dependencies. The caller frees needs->mem. */
 static void load_needs_add(struct load_needs *w, const struct turn *t, const struct instance_row *i)
 {
     uint8_t key[2 * sizeof(struct ulid)];

@@ -297,7 +297,8 @@ static bool identify_by_key(struct admit *a, struct turn *t, const struct event_
         ret->kind = PRINCIPAL_KIND_NOBODY;
         return true;
     }
-    if (e->kind == WIRE_RING_NEWS) { /* its sender may have joined while this peer was away */
+    /* A key rotation; its sender may have joined while this peer was away. */
+    if (e->kind == WIRE_RING_NEWS) {
         ret->kind = PRINCIPAL_KIND_NOBODY;
         return true;
     }

@@ -38,7 +38,7 @@ void admit_free(struct admit *a);
 
 /* Sets the cluster id and issuer that certificates are verified against. */
 void admit_set_issuer(struct admit *a, const struct ulid *cluster, const struct key32 *issuer);
-/* Sets the ring's original key pair, whose secret is sent to admitted nodes. */
+/* Sets the original ring key: the CURVE key pair that all members share. Its secret is sent to admitted nodes. */
 void admit_set_ring(struct admit *a, const struct key32 *ring_public,
                     const struct key32 *ring_secret);
 

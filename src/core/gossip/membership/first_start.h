@@ -1,24 +1,27 @@
 #ifndef KITH_GOSSIP_FIRST_START_H
 #define KITH_GOSSIP_FIRST_START_H
 /*
- * What a host may decide after it started with a token and an empty registry. It cannot know whether this is the
- * cluster's first start or whether it lost its data, so it proposes nothing until one of these holds:
+ * A host that starts with a token and an empty registry cannot know whether this is the cluster's first start or
+ * whether it lost its data. So it makes no consensus proposal until one of these holds:
  *
- *     it has received a voter set                       it is an ordinary member
- *     a member reports that no set will come            the same; the cluster has hosts of 0.1, or began with too many
- *     it is a founder and all its seeds are itself      it is a cluster of one
- *     it is a founder, and every seed has answered      it may propose the first voter set. All members that are alive
- *     without a set and is alive                        must accept that, so one seed with a set prevents it
+ * - It has received a voter set (the members that take part in consensus). It is then an ordinary member.
+ * - A member reports that no voter set will come, because the cluster has hosts of version 0.1 or began with too many
+ *   hosts. It is then an ordinary member too.
+ * - It is a founder (its token contains the cluster's shared secret key), and its only seed. It is then a cluster of
+ *   one.
+ * - It is a founder, and every seed is alive and has responded without a voter set. It may then propose the first set.
+ *   All live members must accept, so one seed with a set prevents it.
  *
- * The wait outlasts restarts. Two clusters with one id can therefore arise only if every seed loses its data.
- * Without keys (--insecure) nothing waits: every host begins as a cluster of one.
+ * The wait outlasts restarts. Two clusters with one id can therefore arise only if every seed loses its data. Without
+ * keys (--insecure) there is no wait: every host begins as a cluster of one.
  */
 #include "core/gossip/common/core.h"
 #include "core/gossip/membership/seeds.h"
 
 #define FIRST_START_LOCAL                                                                          \
     "node/first-start" /* local row that exists during the wait: one byte, 1 for a founder */
-#define FIRST_START_STORE "node/store" /* local row: member_row.store */
+/* Local row: member_row.store, an id that changes when the host loses its data. */
+#define FIRST_START_STORE "node/store"
 
 /* Sets core->first_start and core->store from what a previous run stored. */
 void first_start_load(struct core *core, const struct event_start *start);

@@ -242,8 +242,9 @@ static const struct member *find_member_to_forget(const struct request *r, struc
     return m;
 }
 
-/* The missing voters may be the majority, on the other side of a partition. They would delete their registries when it
- * heals. A revocation is never held back, and the survivor of two hosts has no majority to wait for. */
+/* Whether forgetting this voter must be refused because no majority is alive. The missing voters may be the
+ * majority, on the other side of a partition, and would delete their registries when it heals. A revocation is never
+ * refused, and the survivor of two hosts has no majority to wait for. */
 static bool needs_majority(const struct request *r, const struct turn *t, const struct member *m,
                            bool revoke)
 {

@@ -1,8 +1,8 @@
 #ifndef KITH_GOSSIP_HELLO_H
 #define KITH_GOSSIP_HELLO_H
 /*
- * Responds to a hello: verifies the certificate, and decides what its holder receives. Part of admit.h, which knows the
- * keys that are already admitted.
+ * Responds to a hello, the request with which a host or client asks for admission: verifies the certificate, and
+ * decides what its holder receives. Part of admit.h, which knows the keys that are already admitted.
  */
 #include "core/gossip/common/core.h"
 #include "core/gossip/membership/rotated.h"
@@ -23,7 +23,8 @@
 struct hello_context {
     struct core *core;
     struct certificate_trust trust;
-    struct key32 ring_public, ring_secret; /* the original pair, before any rotation */
+    /* The key pair that all members share, before any rotation. */
+    struct key32 ring_public, ring_secret;
     const struct rotated *rotated;
     struct token_bucket all, by_key[HELLO_BUCKETS];
 };

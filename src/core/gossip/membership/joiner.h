@@ -1,13 +1,14 @@
 #ifndef KITH_GOSSIP_JOINER_H
 #define KITH_GOSSIP_JOINER_H
 /*
- * How a peer joins its cluster, and reconnects to it.
+ * How a peer joins its cluster, and reconnects to it. The ring key is the CURVE key pair that all members share. A
+ * founder is a host whose token contains its secret half.
  *
- * A host with a founder's token, or with the ring's keys in its data directory, needs no admission; first_start.h says
- * what it may decide. Other hosts send hello to all their seeds, with the certificate that they made from their token,
- * until one responds with the ring's secret key and the members. The response is stored on disk before it is used.
- * Members keep contacting the seeds at which no live member responds (seeds.h). A host that gets a token with newer
- * keys than its stored ones requests admission again, and keeps all its other state (rekey.h).
+ * A founder, or a host with the ring key in its data directory, needs no admission; first_start.h says what it may
+ * decide. Other hosts send hello to all their seeds, with the certificate that they made from their token, until one
+ * responds with the ring's secret key and the members. The response is stored on disk before it is used. Members keep
+ * contacting the seeds at which no live member responds (seeds.h). A host that gets a token with newer keys than its
+ * stored ones requests admission again, and keeps all its other state (rekey.h).
  */
 #include "core/gossip/common/core.h"
 #include "core/gossip/membership/admit.h"

@@ -21,7 +21,7 @@
 #define REAP_INTERVAL (10 * KITH_MIN)
 
 struct reaper {        /* valid when zeroed */
-    kith_time dead_us; /* the horizon; 0: REAP_DEAD */
+    kith_time dead_us; /* 0: REAP_DEAD_AFTER */
     kith_time next_check_us;
 };
 

@@ -37,8 +37,8 @@ void rekey_set_issuer(struct rekey *r, const struct key32 *issuer);
 /* The result is borrowed, and is updated in place as rotations arrive. */
 const struct rotated *rekey_rotations(const struct rekey *r);
 
-/* Applies an encoded ring_news from a hello_ok or a founder's token. `recipient` is the token's key pair, which
- * unseals the secret, or NULL to use this host's. */
+/* Applies an encoded ring_news (all rotations, and the sealed secret) from a hello_ok or a founder's token.
+ * `recipient` is the token's key pair, which unseals the secret, or NULL to use this host's. */
 void rekey_apply_news(struct rekey *r, struct turn *t, struct bytes news,
                       const struct curve_pair *recipient);
 /* Call it when this peer becomes a member. `first` is the ring's original key pair. The sockets are bound with the

@@ -14,7 +14,7 @@
 struct rotated {            /* valid when zeroed: no rotation yet */
     struct rotations chain; /* allocated in `mem` */
     struct bytes revoked;   /* in `mem`; formatted like ring_news.revoked */
-    struct curve_pair ring; /* the latest */
+    struct curve_pair ring; /* the latest ring key: the key pair that all members share */
     struct key32 issuer;    /* the latest */
     struct curve_pair own;  /* this host's key pair */
     struct arena mem;
@@ -28,8 +28,8 @@ uint32_t rotated_stored_count(const struct event_start *start);
 
 enum { ROTATED_SEALED = ROTATION_FORGED + 1 }; /* the sealed secret cannot be decrypted */
 
-/* Verifies and stores new rotations. `recipient` unseals the ring's secret. Returns 0, an enum rotation_problem, or
- * ROTATED_SEALED. */
+/* Verifies and stores the new rotations in `news`, the message that announces them. `recipient` unseals the ring's
+ * secret. Returns 0, an enum rotation_problem, or ROTATED_UNDECRYPTABLE. */
 int rotated_apply(struct rotated *r, struct turn *t, const struct ring_news *news,
                   const struct key32 *first_issuer, const struct curve_pair *recipient);
 

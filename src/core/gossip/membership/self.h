@@ -29,7 +29,7 @@ void self_free(struct self *s);
 void self_start(struct self *s, struct turn *t, const struct event_start *start);
 /* Writes the member row and starts to announce it. Call it once this peer is a member. */
 void self_join(struct self *s, struct turn *t);
-/* Sets `resigns` in the member row, until the daemon exits. */
+/* Asks to leave the voter set: sets `resigns` in the member row, until the daemon exits. */
 void self_resign(struct self *s, struct turn *t);
 /* Writes the final member row: with `left` if back_us is 0, and otherwise with the time within which the host
  * expects to return. In addition to the broadcast, the row is sent directly to a few members. */
@@ -37,7 +37,7 @@ void self_leave(struct self *s, struct turn *t, kith_time back_us);
 
 /* Handles `probe`, and `miss` (a failure report) about this peer. Returns false for other messages. */
 bool self_receive(struct self *s, struct turn *t, const struct incoming *in);
-/* Call it when this peer's member row or verdict row has changed. */
+/* Call it when this peer's member row or verdict row (which declares it dead) has changed. */
 void self_changed(struct self *s, struct turn *t, const struct row *row);
 /* Raises the incarnation above that of a row that carries this peer's name but not its signature. */
 void self_disown(struct self *s, struct turn *t, uint64_t incarnation);

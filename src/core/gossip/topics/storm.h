@@ -16,7 +16,8 @@
 
 #define STORM_ORIGIN_MESSAGES 10000u
 #define STORM_ORIGIN_BYTES    (4u << 20)
-#define STORM_LANE_BYTES      (16u << 20)
+/* A lane is a class of traffic with its own connections. This limit is for the lane of all topic messages. */
+#define STORM_LANE_BYTES (16u << 20)
 /* The cost of a message beyond its topic and payload: ids, and its part of an envelope. */
 #define STORM_OVERHEAD_BYTES 128u
 

@@ -9,6 +9,7 @@
 struct queued_item {
     size_t from, len; /* the message's position in `bytes` */
     uint8_t hops;
+    /* Routing fields of topic_item: whether it is a broadcast, or else the end of its fan-out range (fanout.h). */
     bool tree;
     struct ulid before;
 };

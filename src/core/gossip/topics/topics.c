@@ -308,6 +308,7 @@ static void refuse_payload(struct topics *tp, struct turn *t, const struct incom
                        err->why);
 }
 
+/* `abroad` marks a message from another cluster, whose topic has the form TOPIC@CLUSTER. */
 static int parse_topic(struct transit *p)
 {
     return p->message.abroad ? topic_split_remote(&p->topic, p->message.topic)
