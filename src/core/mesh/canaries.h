@@ -15,7 +15,9 @@
 #define CANARY_SLOWER_US 10000u
 #define CANARY_SLOWEST   10u
 
+/* Counts a completed request for the canary that served it, or for the baseline. */
 void canaries_record(struct mesh_service *s, const struct request *r);
+/* Withdraws each canary that performs badly. */
 void canaries_evaluate(struct mesh_service *s);
 /* True if the first canary has had enough requests to be evaluated, and no canary is withdrawn. */
 bool canaries_is_healthy(const struct mesh_service *s);

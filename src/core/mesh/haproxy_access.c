@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+/* In the rules, the variable sess.as is the caller's name, and sess.to is the service that it calls. */
 #define UNKNOWN_CALLER "_"
 
 /* A service name, or the ingress, whose name begins with an underscore. Stored names may be arbitrary, because an

@@ -119,6 +119,8 @@ static void write_body(struct buf *out, const struct mesh_answer *response)
     haproxy_quote(out, response->text);
 }
 
+/* Writes the rules for a service without servers: use another service, a stale cached response, or the fixed
+ * response `spec.answer`. */
 static void write_fallback(struct buf *out, const struct mesh *m, const struct mesh_service *s)
 {
     const struct mesh_spec *spec = &s->spec;
@@ -175,7 +177,8 @@ static void write_canary_rules(struct buf *out, const struct mesh *m, const stru
     "backend .again.http2\n  mode http\n  server here 0.0.0.0 proto h2\n"
 #define HANDOFF_RULE "  use_backend .again.%s if { stopping }\n"
 
-/* Every connection from the ingress has a loopback address, which says nothing about the client. */
+/* Connections from the ingress have a loopback address, so take the client's address from X-Real-IP. sess.as is the
+ * caller's name, which starts with _in for the ingress. */
 #define REAL_CLIENT "  http-request set-src req.hdr_ip(x-real-ip) if { var(sess.as) -m beg _in }\n"
 
 static void write_frontend(struct buf *out, const struct mesh *m, const struct mesh_service *s)

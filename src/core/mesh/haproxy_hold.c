@@ -3,9 +3,9 @@
 #define POLL_INTERVAL_MS 20 /* interval of the check for an available server */
 #define SINCE_HEADER     "kith-held-since"
 
-/* HAProxy aborts the script without notice when the client disconnects, so the entries of `taken` have an expiry
- * time. On a reload the old worker forwards its held requests with their start time in a header. Otherwise frequent
- * reloads could hold a request forever. */
+/* Each held request occupies one of the first `most` entries of `taken`. The entries have an expiry time, because
+ * HAProxy aborts the script without notice when the client disconnects. On a reload the old worker forwards its held
+ * requests with their start time in a header. Otherwise frequent reloads could hold a request forever. */
 static const char LUA[] =
     "-- Written by kithd: do not change it.\n"
     "local taken = {}\n"

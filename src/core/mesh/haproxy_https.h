@@ -15,7 +15,7 @@
 #include "lib/base/tree.h"
 
 #define HAPROXY_CERTIFICATES "certificates.list"
-/* For a backend, after haproxy_https_location() in the frontend. */
+/* The redirect rule for a backend. It needs the rules of haproxy_https_write_location() in the frontend. */
 #define HAPROXY_REDIRECT                                                                           \
     "  http-request redirect prefix %[var(txn.secure)] code 308 if { var(txn.secure) -m found }\n"
 
@@ -37,7 +37,8 @@ bool haproxy_https_update(struct mesh_https *h, const struct effect_certificates
 /* Whether there is a certificate to serve. */
 bool haproxy_https_any(const struct mesh_https *h);
 
-/* Rules for the frontend. Both read txn.name, and the second also the variables of haproxy_forwarded.h. */
+/* These write frontend rules: the response to ACME challenges, and the HTTPS URL to redirect to. Both read txn.name
+ * (the requested host name), and the second also the variables of haproxy_forwarded.h. */
 void haproxy_https_challenge(struct buf *out, const struct mesh_https *h);
 void haproxy_https_location(struct buf *out, struct bytes port);
 

@@ -56,9 +56,9 @@ void haproxy_stale_caches(struct buf *out, const struct mesh *m)
     "  http-request cache-use " BYTES_FMT " if !{ var(txn.own) -m found } %s\n"                     \
     "  http-request cache-use " EMPTY_CACHE " unless %s\n"
 
-/* A response's own Cache-Control may allow only seconds or no reuse, so it is replaced with the `stale` duration for
- * storing, and then restored. Compressed responses get a Vary header if the server omitted it (nginx without
- * gzip_vary). */
+/* txn.keeps marks a response that is to be stored. Its own Cache-Control may allow only seconds or no reuse, so that
+ * header is replaced with the `stale` duration for storing, and then restored. Compressed responses get a Vary
+ * header if the server omitted it (nginx without gzip_vary). */
 #define CACHEABLE_RULES                                                                            \
     "  http-response set-var(txn.keeps) bool(true) if !{ var(txn.own) -m found } "                 \
     "!{ res.hdr(set-cookie) -m found } !{ res.hdr(cache-control) -i -m sub no-store private } "    \

@@ -251,8 +251,8 @@ static int compare_numbers(const void *a, const void *b)
     return compare_servers(x->server, y->server);
 }
 
-/* A number is a hash of the id, so that all hosts have the same ring for `balance: hash`. HAProxy refuses two servers
- * with one number, so a new server takes the next free one. */
+/* A server's HAProxy id is a hash of its ULID, so that all hosts have the same ring for `balance: hash`. HAProxy
+ * refuses duplicate ids, so on a collision a new server takes the next free id. */
 static void number_servers(struct mesh_service *s)
 {
     struct numbering *all = mem_alloc((s->servers_n + 1) * sizeof(*all));
@@ -431,6 +431,8 @@ static void drop_unseen(struct mesh *m, struct mesh_services *tree)
     }
 }
 
+/* A full snapshot begins with e->anew and ends with e->whole. `gates` are gateways to another cluster, which replace
+ * the service's endpoints. */
 void mesh_apply_lookup(struct mesh *m, const struct effect_lookup *e)
 {
     struct mesh_service *s;

@@ -36,11 +36,11 @@ struct mesh_server {
     bool tunneled;       /* it has a private address: WireGuard encrypts in place of TLS */
     struct bytes addr;   /* in the service's arena */
     uint16_t port;
-    uint32_t number;      /* HAProxy's id for it, unique within the service */
+    uint32_t number;      /* unique within the service */
     uint32_t base_weight; /* from the registry; usually LOOKUP_WEIGHT */
     uint32_t canary;      /* 1-based index into spec.traffic; 0: not a canary */
     bool wanted;          /* healthy according to the registry */
-    bool in_transition;   /* not wanted, but open to other hosts: see haproxy_tls.h */
+    bool in_transition; /* starting or stopping: not `wanted`, but accepts calls from other hosts */
 
     uint32_t weight; /* desired weight, 0 to MESH_WEIGHT_MAX */
     uint32_t limit;  /* desired limit of concurrent requests; 0: none */
@@ -93,11 +93,13 @@ struct mesh_service_stats {
     uint32_t withdrawn;                    /* bitmask of the canaries withdrawn for bad results */
     char why[MESH_INFO_WITHDRAWN_MAX + 1]; /* the reason for the last withdrawal, for users */
     uint64_t requests, errors;
-    struct mesh_counters inside, outside; /* see mesh_traffic.h */
+    /* Requests from other services, and through the ingress. */
+    struct mesh_counters inside, outside;
     /* Lost log lines: in this window (they may still arrive), and in earlier ones. */
     uint64_t missing, unlogged;
     uint32_t log_seq; /* sequence number of the last log line */
-    int64_t unpaired; /* lines of failed connects, minus those of the ingress: see steering.c */
+    /* Log lines whose duplicate is still expected: see is_repeated() in steering.c. */
+    int64_t unpaired;
     uint32_t unpaired_ms;
     struct histogram latencies;      /* of this window (mesh_status.h) */
     uint32_t p50_us, p95_us, p99_us; /* of the previous window; 0: no samples */
@@ -128,12 +130,12 @@ struct mesh_service {
     struct mesh_service_stats stats;
     uint32_t per_instance; /* concurrent requests that saturate an instance (lookup_mesh.at_once) */
     struct concurrency *concurrency; /* NULL while `per_instance` is 0 */
-    bool held;            /* scales to zero, so requests wait for an instance (haproxy_hold.h) */
-    bool seen;            /* updated since the current full snapshot began */
-    bool configured;      /* up to date in HAProxy's configuration file */
-    bool loaded;          /* the current worker has loaded that file */
-    struct bytes refusal; /* HAProxy's message, while it is excluded (exclusion.h) */
-    struct arena mem;     /* backs all fields above; rebuilt on each change */
+    bool held;                       /* requests wait for an instance to start (haproxy_hold.h) */
+    bool seen;                       /* updated since the current full snapshot began */
+    bool configured;                 /* up to date in HAProxy's configuration file */
+    bool loaded;                     /* the current worker has loaded that file */
+    struct bytes refusal;            /* HAProxy's message, while it is excluded (exclusion.h) */
+    struct arena mem;                /* backs all fields above; rebuilt on each change */
 };
 
 static inline int mesh_service_compare(const struct mesh_service *a, const struct mesh_service *b)

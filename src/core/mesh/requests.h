@@ -47,6 +47,7 @@ enum {
     REQUEST_FORWARDED = 2,
 };
 
+/* Returns 0 or one of the codes above. *ret borrows from `line`. */
 int request_read(struct request *ret, struct bytes line);
 
 struct request_span {

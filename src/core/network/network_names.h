@@ -1,7 +1,8 @@
 #ifndef KITH_NETWORK_NETWORK_NAMES_H
 #define KITH_NETWORK_NETWORK_NAMES_H
-/* Name resolution for this host's containers, according to a network plan. The DNS server and /etc/hosts both use
- * it. Results borrow from the plan. */
+/* Name resolution for this host's containers, according to the network plan (the desired state of this host's
+ * container network). The DNS server and /etc/hosts both use it. Each name has a scope: one container's address, for
+ * that container's links (aliases), or a group of containers. Results borrow from the plan. */
 #include "core/wire/gen/network.h"
 #include "lib/base/buf.h"
 

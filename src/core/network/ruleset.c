@@ -9,15 +9,22 @@
 
 #define TABLE "ip " RULESET_TABLE
 
+/* PORT is a port published on all of the host's addresses, and BOUND is a port published on one address. INSIDE is
+ * the container's port. */
 enum set {
     /* Not sets: chains that pick one of key[0] backends. They come first, because elements refer to them. */
     CHAIN_SERVICE,
     CHAIN_PORT,
     CHAIN_BOUND,
+    /* The addresses that each group of containers may reach. */
     SET_MEMBERS,
+    /* Groups without access to addresses outside the range. */
     SET_INTERNAL,
+    /* Each container's address paired with itself, for hairpin NAT. */
     SET_SELF,
+    /* The addresses that each confined service, identified by its socket mark, may reach. */
     SET_CONFINED,
+    /* Further addresses that confined services reach only with an entry in SET_CONFINED. */
     SET_GUARDED,
     MAP_REDIRECTS,
     MAP_SERVICES,
@@ -91,6 +98,7 @@ static const struct {
 static const struct {
     const char *name, *hook, *rules;
 } chains[] = {
+    /* DNAT. In all rules, kithv* are the containers' veth interfaces, and kithw* is the WireGuard tunnel. */
     {"translate", NULL,
      "ip daddr $resolver meta l4proto { tcp, udp } th dport 53 dnat to $gateway:$resolver_port\n"
      "dnat to ip saddr . ip daddr . tcp dport map @redirects\n"
@@ -99,7 +107,8 @@ static const struct {
      "ip daddr . meta l4proto . th dport vmap @bound_ports\n"
      "meta l4proto . th dport vmap @ports\n"},
     {"refuse", NULL, "meta l4proto tcp reject with tcp reset\nreject\n"},
-    /* Turning on ip_forward must not make the host a router for others. */
+    /* Forwarded traffic that is not Kith's. Turning on ip_forward must not make the host a router for others.
+     * @closed has the interfaces that did not forward before. */
     {"foreign", NULL,
      "ct state established,related accept\n"
      "ct status dnat accept\n"
@@ -117,10 +126,12 @@ static const struct {
      "iifgroup . ip daddr != @members drop\n"
      "iifname \"kithv*\" iifgroup @internal ip daddr != $range drop\n"
      "jump translate\n"},
+    /* Connections that processes of this host open. */
     {"own", "nat hook output priority -101",
      "meta mark $confined ip daddr $range meta mark . ip daddr != @confined drop\n"
      "meta mark $confined ip daddr @guarded meta mark . ip daddr != @confined drop\n"
      "jump translate\n"},
+    /* Sets RULESET_MARK ($seen). */
     {"vouch", "filter hook prerouting priority filter",
      "ip daddr $range meta mark set meta mark | $seen\n"
      "ip saddr $range meta mark set meta mark | $seen\n"},

@@ -1,14 +1,15 @@
 #ifndef KITH_NETWORK_RULESET_H
 #define KITH_NETWORK_RULESET_H
 /*
- * The nftables table `ip kith` of one host, as input for `nft -f`.
+ * The nftables table `ip kith` of one host, as input for `nft -f`. It is built from the network plan, the desired state
+ * of this host's container network.
  *
- * The rules depend only on the range and the block. Everything else is an element of a set or map, so a change of the
- * plan is a short transaction. All services with the same number of backends share one chain, which keeps the load time
- * linear.
+ * The rules depend only on the cluster's private address range and this host's /24 block of it. Everything else is an
+ * element of a set or map, so a change of the plan is a short transaction. All services with the same number of
+ * backends share one chain, which keeps the load time linear.
  *
- * The table marks what it has seen with RULESET_MARK, and a routing rule discards unmarked packets to the range. The
- * networks therefore stay isolated when something deletes the table.
+ * The table sets RULESET_MARK on incoming packets to or from the range, and a routing rule discards unmarked packets to
+ * the range. The networks therefore stay isolated when something deletes the table.
  */
 #include "core/wire/gen/network.h"
 #include "lib/base/buf.h"
@@ -32,9 +33,9 @@ struct ruleset { /* valid and empty when zeroed */
 void ruleset_make(struct ruleset *r, const struct network_plan *p);
 void ruleset_deinit(struct ruleset *r);
 
-/* Writes the transaction that replaces the whole table. `closed` are the links that did not forward packets before
- * Kith turned forwarding on. With `recreate` the table is deleted first, which also removes definitions of other
- * versions, but may fail connections that are being made at that moment. */
+/* Writes the transaction that replaces the whole table. `no_forward` are the interfaces that did not forward packets
+ * before Kith turned forwarding on. With `recreate` the table is deleted first, which also removes definitions of
+ * other versions, but may fail connections that are being made at that moment. */
 void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes *closed,
                    uint32_t closed_n, bool recreate);
 

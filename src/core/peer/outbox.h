@@ -18,14 +18,14 @@ struct outbox;
 struct outbox *outbox_new(void);
 void outbox_free(struct outbox *o);
 
-/* Moves the effects that need not wait from `from` to `ret`, and keeps copies of the rest. The caller must reset
- * `from` before reusing it. */
+/* Moves the effects that need not wait from `from` to `ret`, and keeps copies of the rest. effect.wait is the token
+ * (sequence number) of the batch that an effect needs. The caller must reset `from` before reusing it. */
 void outbox_submit(struct outbox *o, struct effects *from, struct effects *ret);
 
 /* Batches up to `token` are on disk: moves the effects that waited for them to `ret`, in order. */
 void outbox_stored(struct outbox *o, uint64_t token, struct effects *ret);
 
-/* Batches from `token` on have failed: their effects now wait for batch `later`. */
+/* Batches from `token` on have failed: their effects now wait for the batch `retry_token`. */
 void outbox_failed(struct outbox *o, uint64_t token, uint64_t later);
 
 size_t outbox_count(const struct outbox *o);

@@ -66,7 +66,7 @@ void pacing_add(struct pacing *p, struct paced_row row, size_t members, kith_tim
 void pacing_record_backlog(struct pacing *p, kith_time now_us);
 /* Ends the wait if one of a step's effects depends on the next batch, whose token is `token`. */
 void pacing_check_effects(struct pacing *p, const struct effects *effects, uint64_t token);
-/* Makes the next pacing_decide() push and store. */
+/* Makes the next pacing_decide() push (broadcast) and store the pending rows. */
 void pacing_set_urgent(struct pacing *p);
 
 /* Returns the action that the caller must take now. `unstored`: the next batch is not empty. */

@@ -171,7 +171,8 @@ static uint64_t next_incarnation(const struct state *state, const struct event_s
     if (stored.len == sizeof(last))
         memcpy(&last, stored.data, sizeof(last));
     last = row > last ? row : last;
-    /* A verdict that marks this host as forgotten drops its rows up to the verdict's incarnation (core_forget()). */
+    /* A verdict (another host's statement about a member) that marks this host as forgotten drops this host's rows
+     * up to the verdict's incarnation. So skip that incarnation. */
     if (state_major(state, TABLE_ID_VERDICT, ulid_bytes(&s->node)) == last + 1)
         last++;
     return last + 1;

@@ -36,7 +36,7 @@ struct termination { /* valid when zeroed: running */
 };
 
 void termination_stop(struct termination *e); /* exits immediately; services keep running */
-/* Stops after announcing a return within back_us. If a shutdown is already in progress, exits immediately. */
+/* Stops after announcing a return within downtime_us. If a shutdown is already in progress, exits immediately. */
 void termination_pause(struct termination *e, kith_time now_us, kith_time back_us);
 void termination_leave(struct termination *e,
                        kith_time now_us); /* leave or halt; ignored during a shutdown */

@@ -3,10 +3,12 @@
 /*
  * Certificates, which bind a key to an identity. Any peer can verify one offline.
  *
- * The issuer's key signs the grant, and the grant's key signs the certificate's body. The recipient of a token makes
- * its own certificate (certificate_make). A peer verifies it (certificate_verify) and, if the token is still valid by
- * the peer's clock, writes an admission record that outlives the token. This module does not check that the frame
- * really comes from the certificate's holder: the caller compares the connection's key with certificate_facts.curve.
+ * A join token (token.h) holds a grant, which states the permitted kind and roles, and the grant's secret key. The
+ * cluster's issuer key signs the grant, and the grant's key signs the certificate's body. The recipient of a token
+ * makes its own certificate (certificate_make). A peer verifies it (certificate_verify) and, if the token is still
+ * valid by the peer's clock, writes an admission record that outlives the token. This module does not check that the
+ * frame really comes from the certificate's holder: the caller compares the connection's key with
+ * certificate_facts.curve.
  *
  * struct certificate and its codec are generated from proto/trust.toml.
  */

@@ -32,7 +32,8 @@ void keys_sign_pair(struct sign_pair *ret, const struct key32 *seed);
 /* The CURVE pair of an identity. */
 void keys_curve_pair(struct curve_pair *ret, const struct sign_pair *pair);
 
-/* A CURVE pair that belongs to no identity, such as the ring's, from 32 random bytes. */
+/* Derives a CURVE pair that belongs to no identity, such as the ring key that all members share, from 32 random
+ * bytes. */
 void keys_curve_pair_from_secret(struct curve_pair *ret, const struct key32 *secret);
 
 /* Converts an Ed25519 public key to its CURVE public key. Returns KEYS_BAD with *ret zeroed if the key is not on the

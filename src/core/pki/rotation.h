@@ -1,7 +1,9 @@
 #ifndef KITH_TRUST_ROTATION_H
 #define KITH_TRUST_ROTATION_H
 /*
- * Rotations: statements that give a cluster a new issuer key and a new ring key.
+ * Rotations: statements that give a cluster a new issuer key and a new ring key. The issuer key signs the grants in
+ * join tokens, and the ring key is the CURVE pair that all members share. A `ring_news` message carries the chain of
+ * rotations, and optionally the latest ring secret.
  *
  * The previous issuer signs each rotation, so a host that knows the first issuer can verify the chain without trusting
  * the sender. A host accepts only rotations that continue the chain that it has. So a previous issuer key, even if

@@ -1,13 +1,13 @@
 #ifndef KITH_TRUST_TOKEN_H
 #define KITH_TRUST_TOKEN_H
 /*
- * Join tokens: what the operator gives to a new host, a person or an application.
+ * Join tokens, which the operator gives to a new host, a person or an application.
  *
  * A token carries a grant, signed by the cluster's issuer key, which names the cluster, the kind, the roles and the
  * expiry. It also carries a secret key made for this token only, with which the recipient signs its own certificate
- * (certificate.h), the ring's CURVE public key, and seeds to connect to. A founder's token also carries the ring's
- * secret key, so its recipient needs no host to admit it. A token is a secret: anyone who holds it can use its grant
- * until it expires.
+ * (certificate.h), the public ring key (the CURVE key that all members share), and seed addresses to connect to. The
+ * token of a founder, one of a cluster's first hosts, also carries the secret ring key, so its recipient needs no host
+ * to admit it. A token is a secret: anyone who holds it can use its grant until it expires.
  *
  * struct token, struct grant and their codecs are generated from proto/trust.toml.
  */

@@ -1,10 +1,10 @@
 #ifndef KITH_STATE_BATCH_H
 #define KITH_STATE_BATCH_H
 /*
- * The pending writes to disk and to other hosts: the batch that is being collected, its token, and the push list.
- * Internal to src/core/state.
+ * The pending writes to disk and to other hosts: the batch that is being collected, its token (a sequence number), and
+ * the push list (locally written rows that await their broadcast). Internal to src/core/state.
  *
- * A failed batch is not lost: its rows go into the next one. If there is nothing else to store, the next one waits for
+ * A failed batch is not lost: its rows go into the next batch. If there is nothing else to store, that batch waits for
  * BATCH_RETRY, so that a full disk does not cause a busy loop.
  */
 #include "core/state/marks.h"
@@ -38,7 +38,9 @@ void batch_put_local(struct batch *b, struct bytes name, struct bytes value);
 /* Call when `c` has replaced another version of its row. Cancels any pending push of the old version. */
 void batch_replaced(struct batch *b, struct content *c);
 
+/* Adds the collected batch to `out` as an EFFECT_STORE. Returns false if nothing is due. */
 bool batch_take(struct batch *b, kith_time wall_us, struct effects *out);
+/* Encodes the next rows of the push list into *ret. Returns false if none are left. */
 bool batch_take_push(struct batch *b, struct buf *ret);
 void batch_clear_push(struct batch *b);
 /* Takes up to `max` locally written rows that still need a signature. Returns their number. */

@@ -1,6 +1,8 @@
 #include "core/state/state_internal.h"
 #include "core/state/table_schema.h"
 
+/* A forgotten host has been removed from the cluster by a verdict, a row that declares a member dead. This file
+ * drops the rows that such a host owned. Their keys start with the host's id, and version.major is its incarnation. */
 static bool has_host_lifetime(enum table_id table)
 {
     return table_schema(table)->lifetime == LIFETIME_HOST;

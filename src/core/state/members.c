@@ -268,6 +268,7 @@ static bool verdict_applies(const struct member *m, const struct accusation *a,
            (a && a->active && a->grace_until_us == 0 && a->incarnation >= incarnation);
 }
 
+/* row->back_ms is the downtime that a member announced when it stopped. */
 static enum member_state derive_state(const struct member *m, const struct accusation *a)
 {
     if (!m->row)

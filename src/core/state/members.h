@@ -81,6 +81,7 @@ struct member {
     /* ALIVE, DEAD or LEFT; UNKNOWN if it has neither a row nor a verdict. Only gossip tracks suspicion. */
     enum member_state state;
     uint16_t path; /* index of the path in use, see member_path_count() */
+    /* A verdict has removed the member from the cluster. */
     bool forgotten;
     bool restarting;              /* it announced its stop, and is expected back */
     uint64_t incarnation;         /* of the member row; 0 when only a verdict is known */

@@ -44,8 +44,8 @@ bool row_same_content(const struct row *a, const struct row *b);
  * writer had not seen it. */
 bool row_conflicts(const struct row *winner, const struct row *loser, struct arena *mem);
 
-/* Sets the causal history of a write that replaces `held` (which may be NULL): the fields based_on, based_on_origin
- * and seen. record->origin must be set. */
+/* Sets the causal history of a write that replaces `current` (which may be NULL): the fields based_on,
+ * based_on_origin and seen. record->origin must be set. */
 void row_set_ancestry(struct record *record, const struct row *held, struct arena *mem);
 
 #endif

@@ -9,7 +9,7 @@
 
 #define SWEEP_MIN 16u /* originals checked per sweep, plus twice the number newly added */
 
-/* The signature fields of a member row. */
+/* The signature fields of a member row. `signs_since` is the first incarnation in which the node signed. */
 struct signer {
     struct key32 key;
     uint64_t since, incarnation;
@@ -141,7 +141,8 @@ static int verify_first_member_row(struct state *s, const struct row *row)
     return r == STATE_FORGED ? refuse_row(s, row, OWNERS_FORGED) : r;
 }
 
-/* This peer must also have confirmed that time. Otherwise it may have joined later, and could be missing any row. */
+/* Whether tombstones up to `signed_ms` were garbage-collected. This peer must also have confirmed its tombstones up
+ * to that time. Otherwise it may have joined later, and could be missing any row. */
 static bool is_before_collection(const struct state *s, int64_t signed_ms)
 {
     return signed_ms <= s->collected_ms && signed_ms <= s->confirmed_ms;

@@ -27,9 +27,9 @@
 #include "core/state/signature.h"
 #include "core/state/state.h"
 
-/* Whether the table's rows are signed. That applies to all own tables except command events: a decision about a
- * batch carries the events of its executor, which may fail before it signs them. The events carry no more authority
- * than the commands, which any member may write. */
+/* Whether the table's rows are signed. That applies to all own tables (those in which each row belongs to one node)
+ * except command events: a decision about a batch carries the events of its executor, which may fail before it signs
+ * them. The events carry no more authority than the commands, which any member may write. */
 bool owners_table_is_signed(enum table_id table);
 
 /* Enables signing and verification. Call after loading the stored rows and setting the incarnation. On the first

@@ -31,7 +31,8 @@ struct restore;
 struct restore *restore_new(const struct members *members);
 void restore_free(struct restore *r);
 
-/* restore_start() copies the backup's records. Its argument `done` is the stored value of this local row, or empty. */
+/* restore_start() copies the backup's records. Its argument `last_digest` is the stored value of this local row, or
+ * empty. */
 #define RESTORE_LOCAL "node/restored"
 void restore_start(struct restore *r, struct turn *t, const struct event_start *start,
                    struct bytes done);

@@ -28,6 +28,9 @@
 
 struct state;
 
+/* A record is a row's encoded form, and its origin is the node that wrote it. The "held" row is the version that
+ * this state currently has. In an "own" table, only the node whose id starts the key may write a row. A verdict is a
+ * row that declares a member dead. */
 struct row {
     enum table_id table;
     uint32_t flags;
@@ -178,7 +181,8 @@ uint64_t state_digest(const struct state *s); /* equal on peers that hold the sa
  * is borrowed until the next call, its rows until the next state_clock(). Returns how many. */
 size_t state_take_changes(struct state *s, const struct row *const **ret);
 
-/* Returns the token of the batch being collected, so that effects can wait for the batch before it is taken. */
+/* Returns the token (sequence number) of the batch being collected, so that effects can wait for the batch before it
+ * is taken. */
 uint64_t state_token(const struct state *s);
 /* Returns the token of the newest batch that is not on disk, or 0 if there is none. An effect that may expose any
  * row must wait for this token. */

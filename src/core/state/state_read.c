@@ -47,7 +47,8 @@ uint64_t state_major(const struct state *s, enum table_id table, struct bytes ke
     return row.version.major;
 }
 
-/* Returns the first content at or after `c` that has the prefix, or NULL. Skips tombstones unless `deleted` is set. */
+/* Returns the first content at or after `c` that has the prefix, or NULL. Skips deleted rows unless `tombstones` is
+ * set. */
 static struct content *first_match_from(const struct state *s, struct content *c,
                                         struct bytes prefix, bool deleted)
 {

@@ -5,8 +5,8 @@
 
 /* ---- local writes ---- */
 
-/* Returns a timestamp later than that of `held`, even if the clock was set back since `held` was accepted: a local
- * write causally follows it. Returns 0 if no later timestamp exists. */
+/* Returns a timestamp later than that of `current`, even if the clock was set back since `current` was accepted: a
+ * local write causally follows it. Returns 0 if no later timestamp exists. */
 static uint64_t next_stamp(struct state *s, const struct row *held)
 {
     uint64_t stamp = hlc_now(&s->hlc, s->wall_us);
@@ -77,12 +77,12 @@ int64_t state_unconfirmed_ms(const struct state *s)
 
 enum write_mode {
     WRITE_NORMAL,
-    WRITE_BLIND,  /* the writer had not seen the held row */
+    WRITE_BLIND,  /* the writer had not seen the current row */
     WRITE_FORCED, /* skips precheck_write(), so a tombstone can be rewritten */
 };
 
-/* Completes and encodes the record, and checks that it would win now. *ret is its row, and *ret_old the held
- * version. */
+/* Completes and encodes the record, and checks that it would win now. *ret is its row, and *ret_old the version that
+ * it would replace. */
 static int build_record(struct state *s, struct record *record, uint64_t major,
                         enum write_mode mode, struct buf *encoded, struct row *ret,
                         struct content **ret_old)

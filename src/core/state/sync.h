@@ -63,9 +63,9 @@ void sync_set_infrequent(struct sync *s, bool infrequent);
  * SYNC_TIMEOUT_LAGS times that longer for a response. It sends, and requests by key, at most SYNC_SMALL_RECORDS records
  * in a frame: merging a full frame is one step, which would keep it from answering probes for many seconds. */
 void sync_set_overload(struct sync *s, kith_time lag_us);
-/* A neighbour has reported this peer's digest. If comparisons are rare and this peer has caught up, the next regular
- * one is skipped, at most SYNC_SKIPS_MAX times in a row. The neighbours connect all peers, so a row that this peer
- * lacks makes some pair of neighbours differ, and they repair it. */
+/* Call when a neighbour has reported the same digest as this peer has. If comparisons are infrequent and this peer
+ * has caught up, the next periodic comparison is skipped, at most SYNC_SKIPS_MAX times in a row. The neighbours
+ * connect all peers, so a row that this peer lacks makes some pair of neighbours differ, and they repair it. */
 void sync_saw_equal_digest(struct sync *s);
 void sync_time(struct sync *s, struct turn *t);
 kith_time sync_deadline(const struct sync *s);

@@ -18,7 +18,8 @@ struct sync_subtree {
     uint64_t prefix;
 };
 
-/* A task is a unit of pending work in a session. While in flight, it is part of its request. */
+/* A task is a unit of pending work in a session. While in flight, it is part of its request. WANT fetches rows by
+ * key hash, RANGE fetches a whole subtree, and the PUSH steps send rows in the same two ways. */
 enum sync_step { STEP_COMPARE, STEP_WANT, STEP_RANGE, STEP_PUSH, STEP_PUSH_RANGE };
 
 struct sync_task {
@@ -76,9 +77,9 @@ bool sync_has_session(const struct sync *s, struct bytes bulk_uri);
 
 /* ---- sync_requester.c ---- */
 
-/* Encodes the request for q->task. Returns false if the task has nothing left to send. */
+/* Encodes the request for req->task. Returns false if the task has nothing left to send. */
 bool sync_build_request(struct sync *s, struct turn *t, struct sync_request *q);
-/* Processes the response to `q`, and queues the follow-up tasks. Returns false if the response is invalid. */
+/* Processes the response to `req`, and queues the follow-up tasks. Returns false if the response is invalid. */
 bool sync_handle_response(struct sync *s, struct turn *t, struct sync_session *session,
                           struct sync_request *q, const struct incoming *in);
 

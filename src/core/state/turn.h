@@ -1,8 +1,8 @@
 #ifndef KITH_STATE_TURN_H
 #define KITH_STATE_TURN_H
 /*
- * What every part of the state machine receives in one step. src/core/peer owns all of it, and parts borrow it for the
- * call. A step has one clock reading, one random generator, one state and one list of effects.
+ * A turn is the context that every part of the state machine receives in one step. src/core/peer owns all of it, and
+ * parts borrow it for the call. A step has one clock reading, one random generator, one state and one list of effects.
  */
 #include "core/wire/effect.h"
 #include "core/wire/event.h"
@@ -44,7 +44,7 @@ struct incoming {
  * without keys. */
 struct ring_keys {
     struct key32 issuer; /* public */
-    struct key32 secret; /* of the ring */
+    struct key32 secret; /* of the ring key, the CURVE pair that all members share */
     /* `issuer` and `secret` are the original keys, and never change. After a rotation, this is the public key that
      * hosts present; before that it is zero. */
     struct key32 latest;
@@ -60,6 +60,7 @@ struct turn {
     struct journal *journal; /* what `kith events` shows */
     struct loads *loads;     /* load reports; may be NULL for parts that only read them */
     struct effects *out;
+    /* Sends messages, and has the ids of this node and its cluster. */
     struct post *post;
     const struct ring_keys *ring; /* may be NULL, as in unit tests of one part */
     const struct first_start

@@ -17,6 +17,7 @@ bool votes_can_cast(const struct voter *voter, const struct member *m)
         return true;
     if (m->state == MEMBER_STATE_UNKNOWN || m->forgotten)
         return false;
+    /* `anew` is when the host last restarted with an empty state, and `store` identifies its on-disk store. */
     return !m->row || (m->row->anew == voter->anew &&
                        (!m->row->store || !voter->store || m->row->store == voter->store));
 }

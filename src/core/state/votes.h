@@ -1,6 +1,7 @@
 #ifndef KITH_STATE_VOTES_H
 #define KITH_STATE_VOTES_H
-/* The voter set as membership needs it, read from the table voters. core/control/catalog/voters.h counts the votes. */
+/* Queries about the voter set (the hosts that take part in Paxos decisions) for the membership code. The set is read
+ * from the table voters. core/control/catalog/voters.h counts the votes. */
 #include "core/state/members.h"
 #include "core/wire/gen/key.h"
 
