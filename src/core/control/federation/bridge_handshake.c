@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define SIGNATURE_CONTEXT "kith bridge"
-/* By then an invitation has reached all gateways of its cluster. */
+/* Time for a new invitation to replicate to all gateways of its cluster. */
 #define INVITE_SPREAD (2 * KITH_SEC)
 
 /* Builds the message that the token's key signs for a join. */
@@ -356,8 +356,8 @@ void bridge_handshake_on_welcome(struct context *c, struct turn *t, struct bridg
     arena_deinit(&mem);
 }
 
-/* Whether the other side still does not know its own token after INVITE_SPREAD. Hellos continue, in case it needs
- * longer. */
+/* Whether the other side still does not know its own token after INVITE_SYNC_TIME. Hellos continue, in case
+ * replication there takes longer. */
 static bool is_token_unknown(const struct turn *t, const struct bridge *bridge,
                              const struct bridge_refused *msg)
 {

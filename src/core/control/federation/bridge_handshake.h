@@ -1,11 +1,12 @@
 #ifndef KITH_CONTROL_BRIDGE_HANDSHAKE_H
 #define KITH_CONTROL_BRIDGE_HANDSHAKE_H
 /*
- * The handshake that attaches a connection between gateways to a bridge. The initiator sends hello with its node
- * certificate and, when joining, a proof that it has the token. It identifies the other side by the key of its
- * gateways, which the token names.
+ * The handshake between the gateways (connecting hosts) of two bridged clusters. The initiator sends hello with its
+ * node certificate and, when joining, a proof that it has the invitation token. It authenticates the other side by the
+ * gateway key from the token.
  *
- * A token admits one cluster (core/control/kv/joining.h). The initiator repeats hello until that is decided.
+ * A token admits one cluster, chosen by consensus (core/control/kv/joining.h). The initiator repeats hello until the
+ * choice is made.
  */
 #include "core/control/federation/bridges.h"
 
@@ -21,7 +22,8 @@ void bridge_handshake_on_welcome(struct context *c, struct turn *t, struct bridg
                                  struct bytes payload);
 void bridge_handshake_on_refused(struct bridges *b, struct context *c, struct turn *t,
                                  struct bridge_link *k, struct bytes payload);
-/* Sends bridge_refused in response to the frame, if it came over an incoming connection. */
+/* Sends bridge_refused in response to the frame, if it came over an incoming connection. `final`: the sender should
+ * not retry. `ended`: the bridge was removed. */
 void bridge_handshake_refuse(struct turn *t, const struct event_frame *e, bool final, bool ended,
                              const char *why);
 

@@ -20,15 +20,16 @@ struct bridge_link {
     bool up;                        /* The handshake is complete. */
     bool refused;                   /* A refusal was logged. */
     kith_time created_us;
-    kith_time hello_us;                  /* When the last hello was sent. */
-    kith_time rtt_us;                    /* From hello to welcome. */
-    kith_time received_us;               /* When the last frame arrived. */
-    kith_time beat_us;                   /* When the last heartbeat was sent. */
-    uint64_t sent_digest, remote_digest; /* Of the exports, from the last heartbeats. */
+    kith_time hello_us;    /* When the last hello was sent. */
+    kith_time rtt_us;      /* From hello to welcome. */
+    kith_time received_us; /* When the last frame arrived. */
+    kith_time beat_us;     /* When the last heartbeat was sent. */
+    /* Digests of the exported services, from the last heartbeat sent and received. */
+    uint64_t sent_digest, remote_digest;
     uint32_t remote_count;
     /* Whether calls pass through gateways, according to the last heartbeat sent and received. */
     bool calls_out, calls_in;
-    uint32_t free;       /* The remote cluster's free CPU, as in bridge_state_row. */
+    uint32_t free;       /* The remote cluster's free CPU in percent, plus 1; 0 if unknown. */
     uint32_t revoked_n;  /* Length of the revocation list last sent. */
     uint64_t wants_hash; /* Hash of the topic patterns last sent (crossing.h). */
     kith_time wants_us;

@@ -19,6 +19,7 @@
 #include "core/auth/rolebook.h"
 #include "core/control/federation/bridge_rows.h"
 
+/* Whether the other cluster's role grants the permission on this cluster's object `name`. */
 bool bridge_may(const struct rolebook *roles, struct bytes bridge, enum access_right permission,
                 enum object_kind kind, struct bytes name);
 /* As bridge_may(), for the other cluster's own object NAME@CLUSTER. */

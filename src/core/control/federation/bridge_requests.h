@@ -1,6 +1,6 @@
 #ifndef KITH_CONTROL_BRIDGE_REQUESTS_H
 #define KITH_CONTROL_BRIDGE_REQUESTS_H
-/* Handles requests about bridges. They are already authorized. */
+/* Handles client requests about bridges (connections to other clusters). The requests are already authorized. */
 #include "core/control/federation/bridges.h"
 
 /* Handles invite_bridge: writes an invitation row, and responds with the data for its token. */

@@ -37,7 +37,7 @@ bool bridge_rows_refused(const struct turn *t, const struct bridge *b);
 /* Whether a bridge to this cluster was removed. */
 bool bridge_rows_ended(const struct turn *t, const struct ulid *cluster);
 
-/* As context_put(). */
+/* Writes the bridge's row. Returns the result of context_put(). */
 int bridge_rows_put(struct context *c, struct turn *t, const struct bridge *b);
 /* Marks the bridge as removed, and deletes its imports. */
 int bridge_rows_end(struct context *c, struct turn *t, const struct bridge *b);

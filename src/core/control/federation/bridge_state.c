@@ -67,7 +67,8 @@ bool bridge_state_is_first(const struct turn *t, const struct members *members, 
             continue;
         uint32_t rank = gateways_rank(members, bridge, &m->id);
 
-        /* The other side may be connected only to non-carriers, which all have the same rank. The id breaks ties. */
+        /* Members that were not selected for the bridge (gateways.h) all have the same rank, and may be the only
+         * connected ones. The id breaks ties. */
         if (!first || rank < first_rank ||
             (rank == first_rank && ulid_compare(&m->id, &first->id) < 0)) {
             first = m;

@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_BRIDGE_WORK_H
 #define KITH_CONTROL_BRIDGE_WORK_H
-/* Anti-entropy for the exports of a bridge: each side announces a digest once a second, and the other side pulls the
- * differences. */
+/* Anti-entropy for the services that two bridged clusters export to each other: each side announces a digest once a
+ * second, and the other side pulls the differences. */
 #include "core/control/federation/bridge_links.h"
 #include "core/control/federation/crossing.h"
 #include "core/control/federation/egress_audit.h"
@@ -16,10 +16,12 @@ struct bridge_work {
     kith_time built_us;      /* When `exports` was built; 0 if never. */
     uint32_t attempts;       /* Connection attempts; selects the next address. */
     kith_time down_since_us; /* Since when no member is connected; otherwise 0. */
+    /* Health checks of imported services while the bridge is down. */
     struct silence silence;
+    /* Pub/sub forwarding over the bridge. */
     struct crossing crossing;
     struct egress_audit_mark withheld;
-    uint32_t free; /* This cluster's free CPU, as in bridge_state_row. */
+    uint32_t free; /* This cluster's free CPU in percent, plus 1; 0 if unknown. */
     bool calls;    /* services of this cluster call the other one's through gateways */
     struct ulid revoked[REVOKED_MAX];
     uint32_t revoked_n;
@@ -35,7 +37,7 @@ void bridge_work_heartbeat(struct turn *t, struct bridge_link *k, const struct b
 /* Whether the stored imports differ from the digest that the other side announced. */
 bool bridge_link_differs(const struct turn *t, const struct bridge_link *k);
 void bridge_link_pull(struct turn *t, struct bridge_link *k); /* Requests the differences. */
-/* Returns when this host may pull: the first carrier immediately, other hosts after a staggered delay. */
+/* Returns when this host may pull: the bridge's top-ranked gateway immediately, other hosts after a staggered delay. */
 kith_time bridge_link_pull_at(const struct context *c, const struct bridge_link *k);
 
 #endif

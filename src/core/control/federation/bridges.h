@@ -4,15 +4,15 @@
  * Bridges connect this cluster to others, without a primary. Each side chooses which of its services the other may
  * discover (exports.h), and stores what it receives in its own rows (imports.h), which lookups show as SERVICE@CLUSTER.
  *
- * The gateways (gateways.h) of the joining side connect to two gateways of the other side, and the connections work in
- * both directions. The other side connects only after BRIDGES_DIAL_BACK without a connection. Each side sends a digest
- * of its exports every second, and immediately after a change. A gateway whose state differs requests the difference:
- * the first carrier immediately, the others a moment later if it still differs. So no election is needed, duplicate
- * work is harmless, and any loss is repaired within seconds.
+ * Gateways are the members that hold the connections (gateways.h). Those of the joining side connect to two gateways of
+ * the other side, and the connections work in both directions. The other side connects only after BRIDGES_DIAL_BACK
+ * without a connection. Each side sends a digest of its exports every second, and immediately after a change. A gateway
+ * whose state differs requests the difference: the top-ranked gateway immediately, the others a moment later if it
+ * still differs. So no election is needed, duplicate work is harmless, and any loss is repaired within seconds.
  *
- * Trust: a token (bridge_token) is valid for one join, by the key in it. From then on each side knows the other's
- * issuer key and the key of its gateways, which derives from the ring's secret: no ring key leaves its cluster. Only
- * this module reads frames from another cluster.
+ * Trust: a token (bridge_token) contains a key that is valid for one join. From then on each side knows the other's
+ * issuer key and gateway key. The gateway key is derived from the ring secret, which the members of a cluster share and
+ * which never leaves it. Only this module reads frames from another cluster.
  *
  * A cluster without bridges has no socket and no timers for them.
  */
@@ -35,13 +35,13 @@
 #define BRIDGES_DIAL_BACK (5 * KITH_SEC)
 /* Connections are accepted for this long after a bridge's removal, so that the other side learns of it. */
 #define BRIDGES_LINGER         (24 * KITH_HOUR)
-#define BRIDGES_PULL_DELAY     (300 * KITH_MS) /* Lets the first carrier pull first. */
+#define BRIDGES_PULL_DELAY     (300 * KITH_MS) /* Lets the top-ranked gateway pull first. */
 #define BRIDGES_HELLOS_PER_SEC 20u             /* Each hello costs three signature checks. */
 
 struct bridges {                  /* A zeroed struct is valid and empty. */
     struct key32 identity, curve; /* This host's public keys; `curve` is derived on first use. */
-    struct curve_pair
-        gateway_keys; /* Shared by this cluster's gateways; derived from the secret `ring`. */
+    /* Shared by this cluster's gateways; derived from `ring_secret`. */
+    struct curve_pair gateway_keys;
     struct key32 ring;
     uint64_t location_hash; /* Hash of the location that was sent in handshakes. */
     bool open;              /* The gateway socket is listening. */

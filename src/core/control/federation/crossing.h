@@ -42,7 +42,7 @@ struct crossing { /* A zeroed struct is valid and empty. */
     uint64_t wants_hash; /* 0 if there are none. */
     struct arena theirs_mem;
     struct bytes theirs[CROSSING_WANTS]; /* Patterns that the other cluster subscribes to. */
-    struct pattern *patterns;            /* `theirs`, parsed; in theirs_mem. */
+    struct pattern *patterns;            /* `remote_wants`, parsed; in remote_mem. */
     uint32_t theirs_n;
     struct token_bucket messages, bytes, in, in_bytes;
     struct crossing_limit *limits; /* Owned; NULL until the first message is sent. */

@@ -92,6 +92,8 @@ static void on_bridge_end(struct context *c, struct turn *t, const struct bridge
     arena_deinit(&mem);
 }
 
+/* In message names, ASK is a request, TOLD a response, BEAT a heartbeat, WANTS a list of topic subscriptions, and
+ * PARCEL a batch of bus messages. */
 static void dispatch_link_frame(struct bridges *b, const struct endpoint_set *ep, struct context *c,
                                 struct turn *t, struct bridge_link *k, const struct frame *frame)
 {

@@ -1,11 +1,13 @@
 #ifndef KITH_CONTROL_GATEWAYS_H
 #define KITH_CONTROL_GATEWAYS_H
 /*
- * Which members carry a bridge, and the addresses of gateways. The candidates are the members with the tag
- * `gateway=yes`, or all members if none has it. GATEWAYS_CARRIERS live candidates are chosen by rendezvous hashing of
- * (bridge, node). So every host knows them without a message, and a dead one is replaced as soon as its loss is known.
- * While members with different versions are alive, the latest versions are preferred, since earlier ones lack some
- * bridge features.
+ * Selects the gateways (carriers) of a bridge: the members that connect to the other cluster. Also handles gateway
+ * addresses.
+ *
+ * The candidates are the members with the tag `gateway=yes`, or all members if none has it. GATEWAYS_CARRIERS live
+ * candidates are chosen by rendezvous hashing of (bridge, node). So every host knows them without a message, and a dead
+ * one is replaced as soon as its loss is known. While members with different versions are alive, the latest versions
+ * are preferred, since earlier ones lack some bridge features.
  */
 #include "core/state/members.h"
 #include "lib/base/arena.h"

@@ -1,12 +1,13 @@
 #ifndef KITH_CONTROL_MAY_LEAVE_H
 #define KITH_CONTROL_MAY_LEAVE_H
 /*
- * The one check before anything is sent to another cluster. An item may leave if the bridge or the service's own file
- * exports it and no residency rule forbids it. `stay: [EU]` allows clusters whose location is EU or inside it, such as
- * EU/DE, but not a cluster without a location. A rule overrides every export. Nothing in a drill is exported. The other
- * cluster's role may restrict more: bridge_permissions.h.
+ * The egress policy, checked before anything is sent to another cluster. An item may leave if the bridge or the
+ * service's own file exports it and no residency (data location) rule forbids it. `stay: [EU]` allows clusters whose
+ * location is EU or inside it, such as EU/DE, but not a cluster without a location. A rule overrides every export. The
+ * services and keys of a drill (failover test) are never exported. The other cluster's role may restrict more:
+ * bridge_permissions.h.
  *
- * The encoder (exports.h) takes a struct leaving, which only this module can create.
+ * The encoder (exports.h) takes a struct export_permit, which only this module can create.
  */
 #include "core/control/federation/bridge_rows.h"
 #include "lib/base/arena.h"

@@ -94,7 +94,7 @@ static void open_authority(struct mesh_authority *ret, struct bridges *b, const 
 {
     struct curve_pair gate;
 
-    (void)bridges_gateway_keys(b, t, &gate); /* Refreshes b->ring. */
+    (void)bridges_gateway_keys(b, t, &gate); /* Refreshes b->ring_secret. */
     mesh_authority_derive(ret, &t->post->cluster, &b->ring);
     keys_wipe(&gate, sizeof(gate));
 }

@@ -22,7 +22,7 @@ struct relays { /* A zeroed struct is valid and empty. */
     struct arena mem;
     struct bytes *calls; /* bridges that service files call through */
     uint32_t calls_n;
-    bool loaded;        /* `calls` reflects the current specifications. */
+    bool loaded;        /* `called_bridges` reflects the current specifications. */
     uint64_t sent_hash; /* Hash of the last configuration sent to the daemon. */
 };
 

@@ -80,7 +80,8 @@ static void deliver_to_service(struct turn *t, uint64_t route, const struct brid
     buf_deinit(&out);
 }
 
-/* If the service does not run, the batch goes to the member that would apply it. */
+/* Delivers or forwards a received batch to the service. If the service does not run, the batch goes to the member
+ * that would deploy it. */
 static void route_inbound(struct replication *p, const struct context *c, struct turn *t,
                           const struct transit_batch *x, bool passed)
 {

@@ -16,8 +16,8 @@
  */
 #include "core/control/federation/bridge_links.h"
 
-/* Batches are delivered to the service for this long after it requested its plan. An undelivered offer asks for a
- * service for equally long. */
+/* Batches are delivered to the service for this long after it requested its plan (the list of what to replicate).
+ * After an undeliverable batch from a stream's owner, the service counts as needed for equally long. */
 #define REPLICATION_LEASE (10 * KITH_SEC)
 
 struct bridges;

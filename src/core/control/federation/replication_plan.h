@@ -13,7 +13,8 @@ enum replication_verdict {
     REPLICATION_ENDED, /* Not exported, or withheld by a rule. */
 };
 
-/* Decides for both directions of a lane. `home` means that this cluster owns the stream or queue. */
+/* Decides whether batches of the stream or queue `name` may cross, in either direction. `lane` is the kind of
+ * replication. `home` means that this cluster owns the stream or queue. */
 enum replication_verdict replication_plan_evaluate(const struct context *c, const struct turn *t,
                                                    const struct bridge *bridge,
                                                    enum parcel_lane lane, struct bytes name,
@@ -22,7 +23,7 @@ enum replication_verdict replication_plan_evaluate(const struct context *c, cons
 /* Whether any stream or queue is exported, or belongs to a realm. */
 bool replication_plan_wanted(const struct turn *t);
 
-/* Handles a plan_parcels request. */
+/* Handles plan_parcels: responds to the replication service with the list of what to replicate. */
 void replication_plan_answer(struct replication *p, const struct context *c, struct turn *t,
                              const struct incoming *in);
 

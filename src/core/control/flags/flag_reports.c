@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+/* The counts of one step of a canary. `round` is the id of the rollout, and an arm is a variant. */
 struct flag_counts {
     struct flag_counts *next;
     char name[FLAG_SPEC_NAME_MAX + 1];
@@ -13,7 +14,7 @@ struct flag_counts {
     uint32_t step, arms_n;
     struct flag_tally arms[FLAG_ARMS];
     bool unwritten;
-    kith_time write_us, decay_us; /* earliest times for the next write and decay */
+    kith_time write_us, decay_us;
 };
 
 static void remove_counts(struct flag_counts **at)

@@ -70,7 +70,7 @@ static bool same_canary(const struct flag_spec *a, const struct flag_spec *b)
     struct flag_spec x = {.name = a->name, .kind = a->kind, .value = a->value, .trial = a->trial};
     struct flag_spec y = {.name = b->name, .kind = b->kind, .value = b->value, .trial = b->trial};
 
-    /* The time and the number of reports per step may change during a rollout. */
+    /* `trial` holds the canary's settings. The time and the number of reports per step may change during a rollout. */
     x.trial.every_ms = y.trial.every_ms;
     x.trial.reports = y.trial.reports;
     return same_spec(&x, &y);

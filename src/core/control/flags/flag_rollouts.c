@@ -78,7 +78,7 @@ static void evaluate_canary(const struct context *c, struct turn *t, const struc
         (void)flag_rollouts_step(t, &flag->row, flag->progress.step + 1);
 }
 
-/* Parses the id of a canary's round from its key. Returns false for other keys. */
+/* Parses the round id, which identifies one rollout of a flag, from a canary's key. Returns false for other keys. */
 static bool round_of(struct bytes key, struct ulid *ret)
 {
     return bytes_starts(key, bytes_str(FLAG_ROWS_CANARY)) && key.len > ROUND_TEXT &&

@@ -14,6 +14,7 @@ static const struct heal_step crashes[] = {
     {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
     {.action = HEAL_ACTION_MOVE, .within_ms = 2 * MIN_MS},
 };
+/* FRESH restarts the instance with an empty cache directory. */
 static const struct heal_step hangs[] = {
     {.action = HEAL_ACTION_RESTART, .within_ms = MIN_MS},
     {.action = HEAL_ACTION_FRESH, .within_ms = MIN_MS},
@@ -31,6 +32,7 @@ static const struct heal_step stale[] = {
     {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
     {.action = HEAL_ACTION_MOVE, .within_ms = 2 * MIN_MS},
 };
+/* REST quarantines the host. */
 static const struct heal_step bad_host[] = {{.action = HEAL_ACTION_REST, .within_ms = MIN_MS}};
 
 /* Cleaning removes only rotated logs and unused images. Anything more is left to the host's hook. */
@@ -44,6 +46,7 @@ static const struct heal_step clock[] = {
     {.action = HEAL_ACTION_HOOK, .within_ms = 5 * MIN_MS},
     {.action = HEAL_ACTION_REST, .within_ms = 10 * MIN_MS},
 };
+/* SPARE undrains a host that has the tag `spare`. */
 static const struct heal_step gone[] = {
     {.action = HEAL_ACTION_SPARE, .within_ms = MIN_MS},
     {.action = HEAL_ACTION_HOOK, .within_ms = 15 * MIN_MS},

@@ -1,9 +1,11 @@
 #include "core/control/healing/heal_pass.h"
 #include "core/wire/text.h"
 
+/* The coordinator of this id remediates all hosts. */
 static const struct ulid cluster;
 
-/* Whether the row is of a slot that a move to another host fixed within HEALING_SPAN. */
+/* Whether the row records that a move to another host fixed a slot within the last HEALING_SPAN. `over_ms` is when
+ * the remediation ended. */
 static bool was_fixed_by_move(const struct heal_pass *pass, const struct heal_row *row)
 {
     const struct heal_try *last = row->tries_n ? &row->tries[row->tries_n - 1] : NULL;

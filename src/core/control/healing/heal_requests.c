@@ -59,7 +59,7 @@ static struct heal_info info_of(const struct heal *one, struct arena *mem)
     };
 }
 
-/* Open remediations first, then newest first. */
+/* Open remediations (no end time in over_ms) first, then newest first. */
 static int compare_heals(const void *a, const void *b)
 {
     const struct heal_info *x = a, *y = b;
@@ -174,6 +174,7 @@ static const char *validate_flows(const struct heal_flows *flows)
     return NULL;
 }
 
+/* `only_on`: the request only switches auto-remediation on or off, and keeps the workflows. */
 static struct bytes describe_change(const struct put_heal_flows *request, struct arena *mem)
 {
     const struct heal_flows *flows = &request->flows;

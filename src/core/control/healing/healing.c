@@ -26,7 +26,7 @@ static uint32_t budget_spent(const struct heal_pass *pass, const struct heal_flo
     return ret;
 }
 
-/* Evicts the oldest entry. Its result is then ignored, and its step times out. */
+/* Remembers a running local step. The oldest entry is evicted: its result is then ignored, and its step times out. */
 static void track_local_step(struct healing *h, uint64_t number, uint64_t heal)
 {
     if (!number)

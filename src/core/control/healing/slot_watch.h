@@ -34,7 +34,7 @@ struct slot_sample { /* a slot's current state, from the rows */
     bool healthy;     /* healthy, and up for long enough */
     bool partitioned; /* its host cannot reach one of its dependencies */
     bool blocked;     /* it waits for a dependency, or a dependency is unhealthy */
-    bool slow;        /* stateful, so recovery at start may take any time */
+    bool slow;        /* its recovery at start may take any time */
 };
 
 struct slot_watch {

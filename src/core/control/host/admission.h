@@ -1,7 +1,8 @@
 #ifndef KITH_CONTROL_ADMISSION_H
 #define KITH_CONTROL_ADMISSION_H
 /*
- * Whether an instance fits into this host's free capacity. If it does not, its reason names the resource that is short.
+ * Checks whether an instance (struct local) fits into this host's free capacity. If it does not, the instance's
+ * `reason` text names the resource that is short.
  */
 #include "core/control/host/local.h"
 
@@ -13,6 +14,7 @@ struct resources admission_used(const struct locals *locals, const struct local 
 
 /* Whether anti-affinity (place.not_with) allows the instance here. Priority does not override this. */
 bool admission_affinity_ok(const struct locals *locals, const struct context *c, struct local *i);
+/* Checks CPU, memory and disk, and assigns devices. Returns false if the instance does not fit. */
 bool admission_admit(const struct locals *locals, const struct context *c, struct local *i);
 /* Assigns the requested devices; false if they are not available. Call before each start, since the specification
  * may have changed. */

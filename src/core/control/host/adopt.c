@@ -48,6 +48,7 @@ static void adopt_running(struct locals *locals, struct context *c, struct turn 
     checking_resume(i, t->now_us);
     rebind_adopt(c, t, i, row);
     launch_resolve(c, i);
+    /* `told`: the process has already been sent its stop signal. */
     if (found->told) {
         lifecycle_await_exit(c, t, i);
         return;
@@ -96,7 +97,8 @@ static void adopt_instance(struct locals *locals, struct context *c, struct turn
 
     local_load(i, row, t->state);
     app_token_recall(c, i);
-    /* A claim from before the restart may still be granted, and only this record can report that. */
+    /* A claim on this job run from before the restart may still be granted. Keep the record, which alone can report
+     * that. */
     if (i->run_ms && !i->started_ms)
         i->ended_us = t->now_us;
     if (found && found->running && i->spec)

@@ -32,6 +32,7 @@ static void report_progress(struct context *c, struct turn *t, const struct arri
                      bytes_str(note));
 }
 
+/* Asks the source to stop the instance (END), hand the slot over (GIVE), or resume the instance (GO_ON). */
 static void send_handover_step(struct context *c, struct turn *t, const struct arrival *a,
                                enum hand_step step)
 {

@@ -46,7 +46,8 @@ struct arrival {
     uint64_t bytes;     /* of the last pass */
     int64_t started_ms; /* start time of the instance that was stopped at the source */
     kith_time next_us, backoff_us;
-    bool job;          /* `instance` is the lineage, since no instance runs during the move */
+    /* A job has no running instance during the move, so `instance` is the lineage (id of the data). */
+    bool job;
     bool may_be_given; /* the source may have handed the slot over; see above */
     bool abandoned;    /* the copy is left over; only service, slot and data are reliable */
 };
@@ -58,11 +59,12 @@ struct arrivals { /* valid and empty when zeroed */
 };
 
 void arrivals_deinit(struct arrivals *a);
+/* Starts, advances and cleans up the moves to this host. Returns when to call again. */
 kith_time arrivals_settle(struct arrivals *arrivals, const struct locals *locals, struct context *c,
                           struct turn *t);
 void arrivals_moved(struct arrivals *arrivals, struct locals *locals, struct context *c,
                     struct turn *t, const struct event_data_moved *e);
-/* Message slot_handed. */
+/* Handles slot_handed, the source's response to a handover request. */
 void arrivals_on_handover(struct arrivals *arrivals, struct context *c, struct turn *t,
                           const struct incoming *in);
 

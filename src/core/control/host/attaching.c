@@ -72,7 +72,8 @@ static uint32_t group_for(struct locals *locals, const struct network_attachment
     return highest + 1;
 }
 
-/* A host with many short jobs keeps the rows of more finished instances than its block has addresses. */
+/* Releases the addresses of finished instances. A host with many short jobs keeps more of those than its block has
+ * addresses. */
 static void release_finished(struct locals *locals, struct context *c, struct turn *t)
 {
     struct local *other;
@@ -146,6 +147,8 @@ static bool awaits_plan(struct locals *locals, struct context *c, struct turn *t
 
 /* ---- mode service ---- */
 
+/* Attaches the instance to the network namespace of a running instance of another service (the owner), recorded in
+ * `joined`. Returns true if the instance must wait, or was refused. */
 static bool awaits_owner(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
     const struct service *s = catalog_find(&c->catalog, i->spec->network.service);
@@ -155,8 +158,8 @@ static bool awaits_owner(struct locals *locals, struct context *c, struct turn *
     {
         if (!s || !ulid_equal(&owner->service, &s->id) || owner->phase != PHASE_UP)
             continue;
-        if (!attaching_has_namespace(
-                owner->spec)) /* it would have capabilities meant for a network of its own */
+        /* Sharing the host's network would give the container capabilities meant for a private one. */
+        if (!attaching_has_namespace(owner->spec))
             return refuse_instance(
                 locals, c, t, i,
                 bytes_str("the service whose network it shares is on the host's; use mode host"));

@@ -3,9 +3,10 @@
 /*
  * Connects the containers of this host to their private networks.
  *
- * A container gets an address and a link group before it starts, and starts only when the daemon has applied a plan
- * that contains both. It keeps them across restarts while its networks stay the same. Addresses are assigned round
- * robin, so that other hosts have long forgotten an address before it is reused.
+ * Before it starts, a container gets an address from this host's block (a /24), and a link group, which it shares with
+ * the containers on the same networks. It starts only when the daemon has applied a plan (the host's network
+ * configuration) that contains both. It keeps them across restarts while its networks stay the same. Addresses are
+ * assigned round robin, so that other hosts have long forgotten an address before it is reused.
  */
 #include "core/control/host/local.h"
 
@@ -17,7 +18,8 @@ static inline bool attaching_has_namespace(const struct service_spec *spec)
 /* Replaces the instance's attachment with a deep copy of `from`, such as the one in its stored row. */
 void attaching_load(struct local *i, const struct network_attachment *from);
 
-/* For PHASE_IDLE. Returns true if the instance cannot start yet, or was refused because this host cannot connect it. */
+/* For PHASE_IDLE. Prepares the instance's network. Returns true if the instance cannot start yet, or was refused
+ * because this host cannot connect it. */
 bool attaching_awaits(struct locals *locals, struct context *c, struct turn *t, struct local *i);
 
 /* For PHASE_UP. Returns why the instance must restart (its address or shared namespace is gone), or NULL. */

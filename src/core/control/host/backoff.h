@@ -40,7 +40,8 @@ void restart_forget(struct restarts *r); /* after a new specification or a manua
  * whether the service can do without a damped instance.
  */
 
-#define FLAP_FALLS    3u  /* falls from which an instance counts as flapping */
+/* healthy-to-unhealthy transitions (falls) after which an instance counts as flapping. */
+#define FLAP_FALLS    3u
 #define FLAP_HOLD     10u /* checks for which it is then damped; doubles with each further fall */
 #define FLAP_HOLD_MAX 40u
 #define FLAP_CALM     60u /* healthy checks after which the falls are forgotten */

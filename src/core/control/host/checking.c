@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-/* Set in the numbers of startup and liveness checks, which never run at the same time and share i->vital. */
+/* Set in the numbers of startup and liveness checks, which never run at the same time and share i->liveness. */
 #define VITAL_FLAG (UINT64_C(1) << 48)
 
 static bool has_readiness(const struct local *i)

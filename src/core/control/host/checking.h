@@ -27,7 +27,7 @@ struct local;
 void checking_begin(struct local *i, kith_time now_us);
 /* Restarts the checks of a process that was already up. i->state holds until the checks change it. */
 void checking_resume(struct local *i, kith_time now_us);
-/* Call when the running process adopts a new specification. `other_check`: the check has changed, and must pass here
+/* Call when the running process adopts a new specification. With `check_changed`, the new check must pass here
  * before other instances adopt it. */
 void checking_renew(struct local *i, bool other_check, kith_time now_us);
 void checking_end(struct local *i);

@@ -59,6 +59,8 @@ static void write_row(struct context *c, struct turn *t, const struct ulid *data
     buf_deinit(&value);
 }
 
+/* The fields of *run: `data_counts`, the data has a lineage; `data`, the expected lineage; `state`, no other data is
+ * acceptable; `began`, the data must already be here; `anew`, start empty, with `data` as the new lineage. */
 void data_dirs_prepare_start(const struct context *c, const struct local *i,
                              struct effect_start *run)
 {

@@ -2,9 +2,11 @@
 #define KITH_CONTROL_DATA_DIRS_H
 /*
  * The data directories on this host, for slots with persistent data (core/control/placement/hold.h): which data an
- * instance starts with, and the rows that show other hosts what is stored here (table data).
+ * instance starts with, and the rows that show other hosts what is stored here (table data). `data` is always a
+ * lineage: the id that a directory's contents keep across restarts and moves.
  *
- * Data that a slot no longer uses is retained until a user drops it. Of a cache, only the last directory is retained.
+ * Data that a slot no longer uses is retained (`aside` in its row) until a user drops it. Of a cache, only the last
+ * directory is retained.
  */
 #include "core/control/host/local.h"
 

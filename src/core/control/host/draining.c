@@ -67,7 +67,8 @@ kith_time draining_begin(const struct context *c, const struct turn *t, struct l
         return t->now_us;
     kith_time signal_us = t->now_us + (i->yield.published ? 0 : stop.after_ms * KITH_MS);
 
-    /* A successor may be waiting for a lease. The replicas of a database stay connected until one of them stops. */
+    /* Requests are not awaited if the instance holds a lease, which a successor may be waiting for. Nor are they for
+     * an unproxied service with data: database replicas stay connected until one of them stops. */
     if (i->ports_n && i->spec->partition == PARTITION_AVAILABLE &&
         (is_proxied(i) || !hold_tracks_data(i->spec)))
         i->drain_us = signal_us + stop.grace_ms * KITH_MS;

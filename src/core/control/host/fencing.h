@@ -1,10 +1,11 @@
 #ifndef KITH_CONTROL_FENCING_H
 #define KITH_CONTROL_FENCING_H
 /*
- * Keeps instances off volumes that a standby may have taken over. storage/write_lease.h says how a host gets its lease.
+ * Keeps instances off volumes that a standby host may have taken over. storage/write_lease.h describes how a host gets
+ * its lease.
  *
- * Every instance that mounts a volume of a copy set runs under kith-run's lease timer. While the set has no automatic
- * failover that lease is unlimited, so failover can be switched on without a restart.
+ * Every instance that mounts a pooled (replicated) volume runs under the lease timer of its supervisor, kith-run. While
+ * the volume has no automatic failover that lease is unlimited, so failover can be switched on without a restart.
  */
 #include "core/control/host/local.h"
 
@@ -13,7 +14,7 @@
 
 struct context;
 
-/* Whether the instance mounts a volume of a copy set. */
+/* Whether the instance mounts a pooled volume. */
 bool fencing_applies(const struct context *c, const struct local *i);
 /* Whether this host has opened the volume's pool generation. Always true for a volume outside the pool. */
 bool fencing_is_open(const struct context *c, const struct volume *v);

@@ -23,14 +23,14 @@ struct place;
 #define HOST_RETAIN                                                                                \
     (60 * KITH_SEC) /* how long a stopped instance that is no longer wanted stays visible */
 
-/* Admits new placements, and starts, stops and restarts instances. Sets locals->at_us to when to call again, and
- * records in the context whether all instances are stable (local_is_stable()). `all`: something has changed, so
+/* Admits new placements, and starts, stops and restarts instances. Sets locals->deadline_us to when to call again,
+ * and records in the context whether all instances are stable (local_is_stable()). `all`: something has changed, so
  * visit all instances, and not only those that are due. */
 void host_settle(struct place *place, struct locals *locals, struct context *c, struct turn *t,
                  bool all);
 /* Whether no process is left on this host, and no lease release is pending. */
 bool host_idle(const struct locals *locals);
-/* See control_grace_end(). */
+/* Returns when the last grace period of the stopping instances ends; 0 if there is none. */
 kith_time host_grace_end(const struct locals *locals);
 
 #endif

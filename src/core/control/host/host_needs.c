@@ -70,7 +70,8 @@ bool host_needs_are_met(struct context *c, struct turn *t, struct local *i, kith
 
 enum need_status { NEED_AVAILABLE, NEED_UNCERTAIN, NEED_LOST };
 
-/* Ignores an instance whose slot was given to another host: it is gone, however soon its successor serves. */
+/* Whether a placed instance is recorded as running. An instance whose slot was given to another host counts as gone,
+ * however soon its successor serves. */
 static bool has_running_row(const struct catalog *c, const struct service *s)
 {
     const struct instance *i;
@@ -88,6 +89,7 @@ static enum need_status status_of_need(const struct context *c, const struct edg
     /* Until then, rows of other hosts may be missing. */
     kith_time sure_us = c->started_us + HOST_HOLD;
 
+    /* A `held` edge would close a dependency cycle, and is not enforced. */
     if (e->held || (e->to && (!service_must_keep_serving(&c->catalog, e->to) ||
                               service_ready(&c->catalog, e->to, now_us, at_us))))
         return NEED_AVAILABLE;
@@ -127,7 +129,7 @@ struct missing_needs {
     struct bytes names[SERVICE_SPEC_NEEDS_MAX_ITEMS];
     uint32_t count;
     bool has_new;           /* one of them was not missing before */
-    struct bytes stops_for; /* empty: none */
+    struct bytes stops_for; /* the dependency whose loss stops the instance; empty: none */
     struct bytes restarts_for;
 };
 

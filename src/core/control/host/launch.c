@@ -19,7 +19,8 @@ const struct bound_port *launch_port(const struct local *i, struct bytes name)
     return NULL;
 }
 
-/* Returns the fixed port, the instance's previous port, or the next free one; 0 if there is none. */
+/* Returns the fixed port, the instance's previous port, or the next free one; 0 if there is none. spec->inside is
+ * the port inside the container. */
 static uint16_t choose_port(struct locals *locals, const struct turn *t, const struct local *i,
                             const struct port_spec *spec)
 {

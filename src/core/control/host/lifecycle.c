@@ -110,7 +110,7 @@ void lifecycle_begin(struct locals *locals, struct context *c, struct turn *t, s
     if (!admission_assign_devices(locals, c, i) || !launch_choose_ports(locals, t, i))
         lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_REFUSED);
     else if (i->ports_n && !attaching_has_namespace(i->spec) && !PLANTED(PLANT_PORT_TWICE))
-        /* The port check would mask the injected fault. */
+        /* Skipped under fault injection (PLANTED), since the port check would mask the fault. */
         check_ports(c, t, i);
     else
         start_process(c, t, i);

@@ -28,8 +28,8 @@ void lifecycle_started(struct locals *locals, struct context *c, struct turn *t,
 void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, struct local *i,
                       const struct event_exited *e);
 
-/* For PHASE_UP. Stops the instance; with `again` it is restarted afterwards. Its row shows `stopping` immediately.
- * The stop signal is delayed while another instance serves (draining.h). */
+/* For PHASE_UP. Stops the instance; with `restart` it is started again afterwards. Its row shows `stopping`
+ * immediately. The stop signal is delayed while another instance serves (draining.h). */
 void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool again,
                     const char *why);
 /* Stops an instance that is no longer wanted. lifecycle_cancel_stop() can undo this. */
@@ -47,7 +47,7 @@ void lifecycle_set_idle(struct locals *locals, struct context *c, struct turn *t
 void lifecycle_tick(struct context *c, struct turn *t, struct local *i);
 kith_time lifecycle_deadline(const struct local *i);
 void lifecycle_signal(struct turn *t, const struct ulid *id, int signal);
-/* Runs after this turn's writes are stored. */
+/* Requests the cleanup of an exited instance's runtime files, once this turn's writes are stored. */
 void lifecycle_clean(struct turn *t, const struct ulid *id);
 
 /* ---- waiting for an image ---- */

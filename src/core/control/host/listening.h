@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_LISTENING_H
 #define KITH_CONTROL_LISTENING_H
 /*
- * Many applications take longer than min_up to open their port. So an instance without any check does not take over
- * from its predecessor on this host while that one listens on a TCP port and the new one does not. A version that never
- * listens is rolled back like one that never becomes healthy.
+ * Delays a replacement until it listens. Many applications take longer than min_up to open their port. So a new
+ * instance without any check does not take over while its predecessor on this host listens on a TCP port and the new
+ * instance does not. A version that never listens is rolled back like a version that never becomes healthy.
  */
 #include "core/wire/event.h"
 #include "lib/base/time.h"

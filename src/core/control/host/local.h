@@ -159,12 +159,13 @@ struct local {
     struct network_attachment network; /* in network_mem; see attaching.h */
     struct arena network_mem;
     struct ipv4_text address; /* network.address as text; empty: it uses the host's */
-    uint64_t network_plan;    /* the first plan that contains it; 0: none yet */
+    /* Number of the first network configuration that includes the instance; 0: none yet. */
+    uint64_t network_plan;
     enum rebind rebind;
     struct arena ports_mem;
     struct effect_start run; /* argv and environment as resolved for the process; in run_mem */
     struct arena run_mem;
-    const struct bytes *waits; /* in waits_mem */
+    const struct bytes *waits; /* names of the services that the instance waits for; in waits_mem */
     uint32_t waits_n;
     struct arena waits_mem;
     kith_time mesh_us; /* deadline of the wait for this host's mesh; 0: it never waited */
@@ -213,7 +214,7 @@ struct local {
     kith_time
         handover_until_us; /* it stays stopped until then, while another host copies its data */
     kith_time offered_us;  /* the last search for a host to move to */
-    struct ulid data;      /* lineage of its data; zero: not known */
+    struct ulid data;      /* lineage (persistent id) of its data; zero: not known */
     kith_time data_us;     /* when to publish the data's row; KITH_NEVER: done */
     bool on_fallback;      /* it uses the previous version; see rolling_fallback_version() */
     bool being_replaced; /* it runs until its replacement in the same slot is healthy (rolling.h) */

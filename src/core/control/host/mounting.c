@@ -70,6 +70,7 @@ static bool has_job_run(const struct locals *locals, const struct context *c,
     return false;
 }
 
+/* Whether a move of the volume forbids the instance to run now. Job runs in progress finish first. */
 static bool is_frozen(const struct locals *locals, const struct context *c, const struct local *i,
                       const struct volume *v)
 {
@@ -176,7 +177,8 @@ static bool has_conversion_failed(const struct context *c, const struct volume *
     return failed;
 }
 
-/* A database that is stopped while it initialises may never start again, so the conversion comes first. */
+/* Returns why the start must wait for the pool, or NULL. A volume is converted before the start, because a database
+ * that is stopped while it initialises may never start again. */
 static const char *pool_awaits(const struct context *c, const struct turn *t, const struct local *i,
                                const struct volume *v)
 {

@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_MOUNTING_H
 #define KITH_CONTROL_MOUNTING_H
 /*
- * How named volumes and shipped files constrain a local instance: when it may start, and when it must stop. This
- * prevents two hosts from writing to one volume. src/core/control/storage provides what an instance waits for.
+ * Decides when a local instance may start and when it must stop, given the named volumes and uploaded files that it
+ * mounts. This prevents two hosts from writing to one volume. A volume's `home` is the host that has it, and the pool
+ * is the replicated storage. src/core/control/storage creates and transfers the volumes and files.
  */
 #include "core/control/host/local.h"
 

@@ -6,7 +6,7 @@
 #include "core/control/services/own_users.h"
 #include "core/network/ruleset.h"
 
-/* A host without cgroup2 or BPF refuses a service that needs a socket mark. */
+/* Whether the service's sockets need a firewall mark. A host without cgroup2 or BPF refuses such a service. */
 static bool needs_mark(const struct context *c, const struct service_spec *spec)
 {
     return spec->network.confined && c->network->active;

@@ -41,7 +41,7 @@ static uint32_t count_unplaceable(const struct turn *t, struct rollout_wait *b,
     return 0;
 }
 
-/* Whether as many slots are healthy as before the rollout. */
+/* Whether as many slots are healthy as before the rollout. row.served is that number plus 1; 0 if unknown. */
 static bool has_health_recovered(const struct turn *t, const struct service *s,
                                  struct rollout_wait *b, const struct progress *p, kith_time *at_us)
 {
@@ -212,7 +212,7 @@ static enum difference follow_spec(struct context *c, struct turn *t, struct loc
     return DIFF_NONE;
 }
 
-/* Whether a restart of this specific process was requested. */
+/* Whether a restart of this specific process was requested. again_ms identifies the process by its start time. */
 static bool is_restart_requested(const struct context *c, const struct local *i)
 {
     const struct placement *p = local_own_placement(c, i);

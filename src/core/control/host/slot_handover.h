@@ -41,7 +41,8 @@ bool slot_handover_cannot_run(const struct local *i);
 bool slot_handover_holds(const struct context *c, const struct local *i, kith_time now_us,
                          kith_time *ret_until_us);
 
-/* Handles slot_hand from the target host. */
+/* Handles slot_hand, in which the target host asks to stop the instance (HAND_STEP_END), to resume it
+ * (HAND_STEP_GO_ON), or to hand over the slot (HAND_STEP_GIVE). */
 void slot_handover_on_request(struct locals *locals, struct context *c, struct turn *t,
                               const struct incoming *in);
 

@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_UNSEALING_H
 #define KITH_CONTROL_UNSEALING_H
 /*
- * The one place where secrets are decrypted: on the host that starts an instance that names them, for that start.
+ * Decrypts an instance's secrets on its host, for one start.
  */
 #include "core/control/host/local.h"
 

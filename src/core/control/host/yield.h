@@ -38,7 +38,7 @@ void yield_cancel(struct context *c, struct turn *t, struct local *i);
 bool yield_awaits(struct lost *lost, const struct context *c, struct turn *t, const struct local *i,
                   kith_time *at_us);
 
-/* Handle slot_ask and slot_told from other hosts. */
+/* Handle the confirmation request (slot_ask) and its response (slot_told) from other hosts. */
 void yield_on_request(struct locals *locals, struct context *c, struct turn *t,
                       const struct incoming *in);
 void yield_on_response(struct locals *locals, struct context *c, const struct incoming *in);

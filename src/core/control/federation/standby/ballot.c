@@ -52,8 +52,8 @@ static bool may_grant(const struct observed_lease *lease, const struct turn *t,
                                                   : epoch > lease->row.fence && is_free(lease, t));
 }
 
-/* Proposes the lease. The grant takes effect only when a majority of the voters has accepted it and the row shows
- * it. */
+/* Proposes the lease. Its `node` holds the cluster, `instance` the requesting gateway, and `fence` the epoch. The
+ * grant takes effect only when a majority of the voters has accepted it and the row shows it. */
 static void grant_vote(struct bridges *b, struct context *c, struct turn *t,
                        const struct ulid *vote, const struct ulid *cluster,
                        const struct bridge_vote *request)
@@ -300,7 +300,8 @@ static void update_lapsed(const struct election *p)
     p->realm->row.lapsed = lapsed;
 }
 
-/* In the active cluster: renews the votes, and marks the realm as lapsed without a majority. */
+/* In the active cluster: renews the votes, and marks the realm as lapsed without a majority. In the row, `waits`
+ * means that a takeover is still fetching rows, and `yields` that a handover is in progress. */
 static kith_time renew_votes(const struct election *p, bool handed_over)
 {
     struct realm_row *r = &p->realm->row;
@@ -331,7 +332,7 @@ static kith_time renew_votes(const struct election *p, bool handed_over)
 }
 
 /* In the standby: becomes a candidate once the lease of its own vote has expired, which means that the holder is
- * down or partitioned. */
+ * down or partitioned. The copy must have been complete once (`whole`), with nothing withheld (`kept`). */
 static kith_time run_as_candidate(const struct election *p)
 {
     const struct observed_lease *own = find_vote_lease(p->c, &p->vote);

@@ -48,9 +48,9 @@ struct ballots {            /* valid when zeroed */
     } voters[BALLOTS];
 };
 
-/* Runs on the first gateway. Updates `lapsed` and `armed` in the realm's row, and takes over if this cluster wins
- * the vote. `handed_over`: the other cluster has reported that it is the standby in this epoch. Returns when to call
- * again. */
+/* Runs on the first (top-ranked connected) gateway. Updates `lapsed` (no majority) and `armed` in the realm's row,
+ * and takes over if this cluster wins the vote. `handed_over`: the other cluster has reported that it is the standby
+ * in this epoch. Returns when to call again. */
 kith_time ballot_settle(struct ballots *v, struct bridges *b, struct context *c, struct turn *t,
                         struct realm *realm, const struct bridge *bridge, bool handed_over);
 

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_DRILLS_H
 #define KITH_CONTROL_DRILLS_H
 /*
- * A drill (failover test) in progress (commands/drill.h). Records when all of its services are healthy, and ends it on
- * time, or immediately when this cluster takes over or a residency rule withdraws part of it. Its services are those
- * named drill-NAME while the realm's row shows a drill.
+ * Tracks a drill: a failover test in which a standby cluster starts copies of a realm's (replicated group's) services,
+ * named drill-NAME (commands/drill.h). Records when all of them are healthy. Ends the drill on time, or immediately
+ * when this cluster takes over or a residency rule withholds part of the realm (`kept` in its row).
  */
 #include "core/control/catalog/realm_rows.h"
 #include "core/state/turn.h"

@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_REALM_REQUESTS_H
 #define KITH_CONTROL_REALM_REQUESTS_H
-/* Handles client requests about realms (realms.h): put_realm, drop_realm, take_realm and get_realms. */
+/* Handles put_realm, drop_realm, take_realm and get_realms. A realm (realms.h) is a group of services, keys, queues
+ * and roles that is active in one cluster and replicated to a standby cluster. */
 #include "core/state/turn.h"
 
 struct context;

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_REALM_WORK_H
 #define KITH_CONTROL_REALM_WORK_H
 /*
- * A gateway's state for one realm (realms.h), and its replication: changes are sent as they happen, and a side whose
- * digest differs requests the difference.
+ * A gateway's state for one realm (realms.h): a group of services and keys that is replicated to a standby cluster.
+ * Changes are sent as they happen, and a side whose digest differs requests the difference.
  */
 #include "core/control/federation/egress_audit.h"
 #include "core/control/federation/standby/ballot.h"
@@ -61,7 +61,8 @@ struct realm_work {
     kith_time scanned_us; /* the last scan; 0: never */
     uint64_t sent_hash;   /* hash of the last bridge_realm message sent */
     kith_time sent_us;
-    /* The other cluster's state, from its last bridge_realm message. */
+    /* The other cluster's state, from its last bridge_realm message. `fetching` (`waits` in rows and messages): it
+     * is taking over, and still lacks rows. */
     bool received, active, waits, withheld;
     uint64_t epoch, digest;
     kith_time received_us;

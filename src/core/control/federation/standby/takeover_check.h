@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_TAKEOVER_CHECK_H
 #define KITH_CONTROL_TAKEOVER_CHECK_H
 /*
- * Checks whether this cluster could start the services of a realm for which it is the standby. Secrets and services
- * outside of the realm are not copied, and its hosts may differ. Each service is checked on its own: all of them
- * together may still exceed the free capacity.
+ * Checks whether this standby cluster could start the services of a realm (a group of services and keys replicated from
+ * another cluster). Secrets and services outside of the realm are not copied, and the hosts may differ. Each service is
+ * checked on its own: all of them together may still exceed the free capacity.
  */
 #include "core/control/catalog/realm_rows.h"
 
