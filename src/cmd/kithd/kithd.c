@@ -215,6 +215,8 @@ static void stop_container_dns(struct kithd_network *n)
     n->dns = NULL;
 }
 
+/* Starts, moves or stops the DNS server for containers, which listens on the gateway of this host's address block.
+ * Returns 0, or 1 with the error in *why. */
 static int serve_names(void *arg, const struct network_plan *plan, struct buf *why)
 {
     struct kithd_network *n = arg;
@@ -516,7 +518,8 @@ static bool print_requested_info(const struct flags *flags, struct buf *out)
     return out->len > 0;
 }
 
-/* No child may inherit the variable: runc would wait for its container to report readiness. */
+/* Moves NOTIFY_SOCKET from the environment to `ret`. No child may inherit the variable: runc would wait for its
+ * container to report readiness. */
 static void take_notify_socket(char ret[PATH_MAX])
 {
     const char *path = getenv("NOTIFY_SOCKET");

@@ -20,7 +20,7 @@ const struct flag kithd_dns_flags[] = {
 };
 const size_t kithd_dns_flags_n = sizeof kithd_dns_flags / sizeof *kithd_dns_flags;
 
-/* ---- the file ---- */
+/* ---- the configuration file ---- */
 
 static void set_if_empty(struct bytes *field, struct bytes other)
 {

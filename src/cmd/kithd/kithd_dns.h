@@ -22,7 +22,7 @@ struct flags_dns {
     const char *names[QUERY_NAME_DOMAINS_MAX]; /* `domains` as strings */
     unsigned domains_n;
     uint32_t ttl_s, rate;
-    /* `near`: order endpoints by proximity. `rate_own`: the rate limit also applies to local clients. */
+    /* `nearest_first`: order endpoints by proximity. `limit_local`: the rate limit also applies to local clients. */
     bool near, rate_own;
 };
 

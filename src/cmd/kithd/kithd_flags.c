@@ -281,7 +281,7 @@ static int read_argv(struct given_flags *g, int argc, char **argv, struct arena 
     return 0;
 }
 
-/* ---- the file ---- */
+/* ---- the configuration file ---- */
 
 static void set_if_empty(struct bytes *field, struct bytes other)
 {
@@ -480,7 +480,7 @@ static const char *text_or(struct bytes text, const char *other, struct arena *m
     return text.len > 0 ? arena_str(mem, text) : other;
 }
 
-/* Services get paths in these directories, and have other working directories. */
+/* Paths are made absolute because they are passed to services, which have other working directories. */
 static const char *make_absolute(const char *path, struct arena *mem)
 {
     char *cwd = path[0] == '/' ? NULL : getcwd(NULL, 0);

@@ -39,14 +39,16 @@ struct flags { /* strings point into the arena of flags_read(), or into argv */
     uint32_t tags_n;
     bool history;
     bool wan, insecure, bind_by_default, check_scripts, check_other_hosts;
-    kith_time conflicts_us;    /* 0: the default */
-    kith_time horizon_us;      /* 0: the default */
-    kith_time vote_away_us;    /* 0: the default */
+    kith_time conflicts_us; /* retention of values that lost a write conflict; 0: the default */
+    kith_time horizon_us;   /* a host that is dead this long is forgotten; 0: the default */
+    /* A host that is absent this long has its vote suspended; 0: the default. */
+    kith_time vote_away_us;
     kith_time back_within_us;  /* how long other hosts wait for a restart after SIGTERM */
     uint64_t checkpoint_bytes; /* 0: the default (daemon/store/store.h) */
-    const char *hook;          /* NULL: none */
+    const char *hook;          /* program that remediation workflows may run; NULL: none */
     uint64_t stream_rate;      /* bytes per second */
     uint64_t image_bytes;      /* maximum size of a container image */
+    /* From --devices, --reserve and --overcommit. */
     struct host_shares shares;
     uint16_t port_base, port_low, port_high;
     struct network_range network_range; /* zero: the default, as for the next two */

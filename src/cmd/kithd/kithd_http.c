@@ -25,7 +25,7 @@ const struct flag kithd_http_flags[] = {
 };
 const size_t kithd_http_flags_n = sizeof kithd_http_flags / sizeof *kithd_http_flags;
 
-/* ---- the file ---- */
+/* ---- the configuration file ---- */
 
 static void set_if_empty(struct bytes *field, struct bytes other)
 {
@@ -43,6 +43,7 @@ void kithd_http_merge(struct config *c, const struct config *file)
     c->check_other_hosts = c->check_other_hosts || file->check_other_hosts;
     set_if_empty(&c->http_cert, file->http_cert);
     set_if_empty(&c->http_key, file->http_key);
+    /* `https` is the list of --http addresses, with or without TLS. */
     if (c->https_n == 0) {
         c->https = file->https;
         c->https_n = file->https_n;

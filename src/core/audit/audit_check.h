@@ -1,13 +1,15 @@
 #ifndef KITH_TRUST_AUDIT_CHECK_H
 #define KITH_TRUST_AUDIT_CHECK_H
 /*
- * Verifies one host's audit log. It reads the log once and reports the first bad line. It detects lines that were:
+ * Verifies one host's audit log, which is a hash chain of lines. A head is a signed statement of the number and hash of
+ * one line (audit_head.h). The check reads the log once and reports the first bad line.
  *
- *   changed, removed   by the lines' own numbers and hashes
- *   rewritten          with new hashes, by the heads in the log; with new heads too, by those that other hosts hold.
- *                      A head shows only that some line since the last good head differs, so the first one is reported
- *   truncated          at the end, by a head that another host holds; at the beginning, by the last `rotate` line
- *   signed again       by a head that is newer than the head of a later line
+ * Changed or removed lines are detected by the lines' own numbers and hashes. Lines rewritten with new hashes are
+ * detected by the heads in the log, or, if those were replaced too, by the heads that other hosts hold. A head shows
+ * only that some line since the last good head differs, so the first such line is reported.
+ *
+ * Truncation at the end is detected by a head that another host holds, and at the beginning by the last `rotate` line.
+ * A line that was signed again has a head that is newer than the head of a later line.
  *
  * With `since`, the check starts at the last line before that time, so lines after a known break can be verified.
  */
@@ -22,6 +24,7 @@ struct audit_check {         /* zero-initialize before use */
     struct audit_chain end;
     uint64_t first;      /* number of the first line; 0 if none was read */
     uint64_t unreadable; /* count of lines that could not be parsed */
+    /* The first retained line, according to the last `rotate` line; 0 if there was none. */
     uint64_t kept_from;
     bool broken; /* the last line's `prev` is not the hash of the line before it */
     /* If broken: the hash that the last line would have with the correct `prev`. */

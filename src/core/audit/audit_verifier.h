@@ -2,7 +2,7 @@
 #define KITH_AUDIT_AUDIT_VERIFIER_H
 /*
  * Verifies the audit logs of several hosts, one after the other, and collects a verdict for each. It assigns lines and
- * heads to their logs. audit_check.h verifies each log.
+ * heads (signed statements of a line's number and hash) to their logs. audit_check.h verifies each log.
  */
 #include "core/audit/audit_check.h"
 

@@ -2,6 +2,8 @@
 
 #include "core/auth/rolebook.h"
 
+/* Maximum number of rules that a role name such as app:NAME implies. In a rule, `may` is the permission and `on` is
+ * the object. */
 #define IDENTITY_RULES 3u
 
 struct access_object authority_one(enum object_kind kind, struct bytes name)
@@ -163,7 +165,7 @@ static void check_nested_rules(const struct authority_subject *who, enum access_
 {
     for (uint32_t i = 0; i < n && is_allowed(ret, permission); i++) {
         const struct access_object *on = &rules[i].on;
-        /* Service:* includes the services of all stacks. */
+        /* The object service:* includes the services of all stacks. */
         bool stacks = on->kind == OBJECT_KIND_STACK && object->kind == OBJECT_KIND_SERVICE &&
                       !object->name.len;
 

@@ -2,8 +2,9 @@
 #define KITH_TRUST_BEARER_H
 /*
  * Bearer tokens, which stand for roles. A token is any string, and the cluster stores its hash. A token that Kith
- * creates is `kith_` followed by, in base64url, the cluster's id, its ring's public key, and the secret. So a token is
- * enough to talk to any peer, and a token of another cluster can be distinguished from an invalid one.
+ * creates is `kith_` followed by, in base64url, the cluster's id, the public ring key (of the key pair that all hosts
+ * share), and the secret. So a token is enough to connect to any peer, and a token of another cluster can be
+ * distinguished from an invalid one.
  *
  * Nothing here generates random bytes: the caller passes in the secrets.
  */
@@ -50,8 +51,8 @@ enum bearer_problem bearer_hash_text(struct key32 *ret, struct bytes text,
 struct bearer_secret bearer_of_instance(const struct key32 *key, const struct ulid *instance,
                                         int64_t started_ms);
 
-/* Derives a UUID by hashing, so it reveals nothing about the input. Used for a token's accessor and for the ID of a
- * name. */
+/* Derives a UUID by hashing, so it reveals nothing about the input. Used for a token's accessor (its public
+ * identifier) and for the ID of a name. */
 struct bearer_uuid bearer_uuid(struct bytes input);
 
 #endif

@@ -1,14 +1,15 @@
 #ifndef KITH_TRUST_BUS_KEYS_H
 #define KITH_TRUST_BUS_KEYS_H
 /*
- * The credentials of the message bus's users and servers. All are derived from the ring's secret, which every host of
- * the cluster has. Nothing is random, stored or sent, and a new host derives the same users.
+ * The credentials of the message bus's users and servers. All are derived from the ring secret, a key that all hosts of
+ * the cluster share. Nothing is random, stored or sent, and a new host derives the same users.
  *
  * A user is a NATS nkey: an Ed25519 pair whose keys are written in base32, with a type prefix and a CRC-16 suffix. Each
  * server's certificate is for its listen address, and comes from one CA that is valid only for the bus.
  */
 #include "core/pki/keys.h"
 
+/* Derives the root key of the bus, which the functions below take as `bus`. */
 void bus_keys_derive(struct key32 *ret, const struct key32 *ring_secret);
 
 /* Append the nkey of the user `name`: the public key (U...) for servers, or the secret seed (SU...) for the client. */

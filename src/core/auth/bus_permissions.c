@@ -4,8 +4,9 @@
 
 #include <string.h>
 
-#define LATER           "later" /* later.SUBJECT is granted together with SUBJECT, never on its own */
-#define SCOPES_PER_RULE 3u      /* maximum number of scopes per rule or named topic */
+/* later.SUBJECT, for delayed messages, is granted together with SUBJECT, never on its own. */
+#define LATER           "later"
+#define SCOPES_PER_RULE 3u /* maximum number of scopes per rule or named topic */
 
 /* A topic or topic prefix whose verdict may differ from that of the enclosing prefix. */
 struct topic_scope {

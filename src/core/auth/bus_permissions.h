@@ -26,7 +26,7 @@ struct bus_permission {
 struct bus_permissions {
     bool all; /* has `run` on everything; the other fields are then empty */
     struct bus_permission publish, subscribe;
-    /* Names of the streams that it may see and read, or a single * for all. */
+    /* Names of the streams that the principal may see and read, or a single * for all. */
     struct bus_subjects seen, read;
 };
 

@@ -68,7 +68,7 @@ const struct rolebook_entry *rolebook_find(const struct rolebook *r, enum table_
                                            struct bytes key);
 const struct rolebook_entry *rolebook_first(const struct rolebook *r, enum table_id table);
 const struct rolebook_entry *rolebook_next(const struct rolebook_entry *e);
-/* Finds a user's or an instance's token by its accessor, in linear time. */
+/* Finds a user's or an instance's token by its accessor (its public identifier), in linear time. */
 const struct rolebook_entry *rolebook_find_accessor(const struct rolebook *r,
                                                     struct bytes accessor);
 

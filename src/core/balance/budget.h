@@ -1,10 +1,11 @@
 #ifndef KITH_BALANCE_BUDGET_H
 #define KITH_BALANCE_BUDGET_H
 /*
- * The retry budget, which keeps retries from overwhelming a failing service: a fifth of the requests plus BUDGET_PER_S
- * a second, accumulated for at most BUDGET_SAVED_S. It also computes the delay before a retry.
+ * The retry budget, which keeps retries from overwhelming a failing service. It grows by a fifth of the requests plus
+ * BUDGET_PER_S a second, up to BUDGET_PER_S * BUDGET_WINDOW_S retries. This module also computes the delay before a
+ * retry.
  *
- * A budget is one word, as in endpoint_stats.h. 0 is an unused budget.
+ * A budget is one 64-bit word, so that threads can update it without a lock. 0 is an unused, full budget.
  */
 #include "lib/base/rng.h"
 

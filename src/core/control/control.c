@@ -198,7 +198,8 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     adopt_instances(&c->locals, x, t, start);
     backup_runs_start(&c->storage.backups, &c->locals, x, t);
     watch_take_over(&c->watch, x, t, &x->self);
-    /* Before lookups are published, so that an HAProxy that kept running is steered immediately. */
+    /* Update the mesh before lookups are published, so that an HAProxy that kept running gets its endpoints
+     * immediately. */
     update_mesh(c, t);
     x->dirty = true;
 }
@@ -428,6 +429,7 @@ void control_zone_read(struct control *c, struct turn *t, const struct event_zon
 void control_measure(struct control *c, struct turn *t, const struct event_measure *e)
 {
     metrics_report_add_usage(c, e);
+    /* `figures` are the measured metrics. */
     facts_begin(&c->alerts.facts, e->figures, e->figures_n, t->now_us);
     control_metrics_measure(&c->metrics, &c->mesh, &c->context, &c->locals, &c->alerts, &c->scaling,
                             t);

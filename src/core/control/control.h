@@ -1,9 +1,12 @@
 #ifndef KITH_CONTROL_CONTROL_H
 #define KITH_CONTROL_CONTROL_H
 /*
- * Services as one part of the state machine: the desired state (catalog.h), commands (command.h), placement (place.h),
- * the instances on this host (host.h), health (health.h), and requests about them (request.h). This header is all that
- * src/core/peer needs; the others describe what each part decides.
+ * The part of the state machine that manages services: the desired state (catalog.h), commands (command.h), placement
+ * (place.h), the instances on this host (host.h), health (health.h), and requests about them (request.h). This header
+ * is all that src/core/peer needs.
+ *
+ * A row is a record of a replicated table. A turn holds the time, the state and the output for handling one event. The
+ * event handlers mostly record what changed, and control_reconcile() then makes the decisions.
  */
 #include "core/state/members.h"
 #include "core/state/turn.h"
@@ -44,6 +47,7 @@ void control_link(struct control *c, const struct event_link *link);
 /* Responds to a command that another part executed in this step, once its writes are replicated as `ack` requires. */
 void control_confirm(struct control *c, struct turn *t, const struct incoming *in,
                      const struct ack *ack, enum wire_kind kind, struct bytes payload);
+/* Handles a changed row. `before` is the member's previous state for a member row, and otherwise NULL. */
 void control_changed(struct control *c, struct turn *t, const struct row *row,
                      const struct member *before);
 void control_claimed(struct control *c, struct turn *t, const struct event_claimed *e);
@@ -69,6 +73,7 @@ void control_data_moved(struct control *c, struct turn *t, const struct event_da
 void control_mesh(struct control *c, struct turn *t, struct bytes status);
 /* EVENT_NETWORK, EVENT_LISTENERS. */
 void control_network(struct control *c, struct turn *t, const struct event *e);
+/* The lookup file could not be written. Schedules a new attempt. */
 void control_lookup_failed(struct control *c, const struct turn *t);
 /* Until `until_us`, other hosts' instance reports may be delayed because there are so many. */
 void control_surge(struct control *c, kith_time until_us);
@@ -78,7 +83,7 @@ void control_caught_up(struct control *c);
  * alternates between control_changed() and this function until nothing changes. Returns true if there may be more
  * changes. If the call is skipped, control_deadline() is due immediately and control_time() does the work. */
 bool control_settle(struct control *c, struct turn *t);
-/* Publishes changes to this host's applications (lookups.h). Call after settling. */
+/* Publishes changes to this host's applications (lookups.h). Call after control_reconcile(). */
 void control_publish_changes(struct control *c, struct turn *t);
 /* Starts leaving the cluster: accepts no new instances, and stops the local ones, dependants first. */
 void control_leave(struct control *c, struct turn *t);
@@ -86,7 +91,8 @@ void control_leave(struct control *c, struct turn *t);
 bool control_idle(const struct control *c);
 /* Returns when the last grace period of the stopping local instances expires, or 0 if there is none. */
 kith_time control_grace_end(const struct control *c);
-/* Returns whether a halt row newer than this daemon's start requires it to exit once nothing runs. */
+/* Returns whether `kith stop --all` was run after this daemon started, so that the daemon must exit once nothing
+ * runs. */
 bool control_halted(const struct control *c);
 void control_time(struct control *c, struct turn *t);
 kith_time control_deadline(const struct control *c);

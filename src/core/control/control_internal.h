@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_INTERNAL_H
 #define KITH_CONTROL_INTERNAL_H
 /*
- * All parts of control together: for control.c, which calls them in turn, and for requests and commands that involve
- * several parts. Parts read the catalog and write rows. Each sees the writes of the others when it settles.
+ * All parts of control together: for control.c, which calls them in order, and for requests and commands that involve
+ * several parts. Parts read the catalog (the decoded services and instances) and write replicated rows. Each part
+ * reacts to the writes of the others when it next reconciles.
  */
 #include "core/control/access/authorize.h"
 #include "core/control/alerts/alerts.h"

@@ -62,6 +62,7 @@ void control_counters(const struct control *c, const struct turn *t, struct info
     ret->counters = all;
     add_counter(ret, all, "services", c->context.catalog.known);
     add_counter(ret, all, "instances_here", count_local_instances(c));
+    /* Dependencies that are excluded from the graph. */
     add_counter(ret, all, "needs_held_out", (int64_t)graph_held_count(c->context.catalog.graph));
     add_counter(ret, all, "logs_under_way", c->reads.count);
     add_counter(ret, all, "registrations_here", c->endpoints.registrations.local_n);

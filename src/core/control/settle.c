@@ -1,4 +1,5 @@
-/* Determines when the parts of control make their decisions, and in which order. */
+/* The reconcile loop: determines when the parts of control make their decisions, and in which order. Most parts
+ * return their next deadline. */
 #include "core/auth/bus_keys.h"
 #include "core/control/audit/audit.h"
 #include "core/control/control_internal.h"

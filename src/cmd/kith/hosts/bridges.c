@@ -1,5 +1,5 @@
-/* The commands for bridges between clusters. A token's secret is generated here, and is never sent to a host of the
- * inviting cluster. */
+/* The commands for bridges. A bridge is a link between two clusters: one cluster issues an invitation token, and the
+ * other joins with it. The token's secret is generated here, and is never sent to a host of the inviting cluster. */
 #include "client/admin/credentials.h"
 #include "client/connection/operator_dir.h"
 #include "cmd/kith/cli_request.h"
@@ -162,6 +162,7 @@ int kith_bridge_join(struct kith *k)
     return status;
 }
 
+/* Sends the export request directly to the daemon, without involving the message bus. */
 int kith_bridge_export_here(struct kith *k)
 {
     struct export_bridge request = {.name = bytes_str(kith_word(k, 0))};
@@ -213,6 +214,7 @@ int kith_bridge_probe(struct kith *k)
 
     if (!response)
         return status;
+    /* Each of `ways` is the result for one route to the other cluster. */
     for (uint32_t i = 0; i < response->ways_n; i++)
         good = good && response->ways[i].reached;
     view_response(&k->out, WIRE_BRIDGE_PROBED, response, kith_style(k, VIEW_LIST));

@@ -12,7 +12,7 @@ int kith_join(struct kith *k)
     return cli_request_show(k, WIRE_JOIN, &request, WIRE_DONE, VIEW_ONE);
 }
 
-/* Warns about data that will be unavailable while this host is away. `kith drain` would have moved them. */
+/* Warns about data that will be unavailable after this host leaves. `kith drain` would have moved the data. */
 static void warn_of_stranded_data(struct kith *k)
 {
     struct conn_result a =

@@ -1,4 +1,5 @@
-/* The commands for data residency: `kith residency` and `kith cluster place`. */
+/* The commands for data residency: `kith residency` and `kith cluster place`. A place is the geographic location of
+ * a cluster, such as EU/DE. */
 #include "client/connection/operator_dir.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"

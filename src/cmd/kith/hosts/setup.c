@@ -132,7 +132,7 @@ static int run_provisioning(struct setup *s)
     for (int i = 0; ok && i < k->args.words_n; i++)
         ok = provision_add(p, kith_word(k, i));
     ok = ok && provision_run(p);
-    /* Also after a failure, so that the next command finds the hosts that have joined. */
+    /* Select the new context even after a failure, so that the next command finds the hosts that have joined. */
     if (is_new && k->context.hosts_n && operator_dir_use_context(&k->conn, k->context.name))
         return KITH_FAILED;
     if (ok)
@@ -219,7 +219,7 @@ static int remote_dial(struct kith *k)
     return error ? kith_failed("kithd is not running (%s: %s)", path, strerror(error)) : KITH_DONE;
 }
 
-/* The input is described in client/remote/provision.c. */
+/* Reads two or three NUL-separated fields from stdin. They are described in client/remote/provision.c. */
 static int remote_join(struct kith *k)
 {
     struct buf input = {0};

@@ -1,6 +1,6 @@
 #ifndef KITH_CMD_KITH_SETUP_H
 #define KITH_CMD_KITH_SETUP_H
-/* `kith setup`, for this host or for others over ssh, and `kith remote`, which it runs on those. */
+/* `kith setup` sets up this host, or other hosts over ssh. On those hosts it runs `kith remote`. */
 #include "cmd/kith/kith.h"
 
 int kith_setup(struct kith *k);

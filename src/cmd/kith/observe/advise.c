@@ -1,4 +1,4 @@
-/* `kith advise`. */
+/* `kith advise`: recommends CPU and memory requests from the measured usage of services, and forecasts full disks. */
 #include "client/admin/history_query.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"

@@ -96,6 +96,7 @@ static int request_and_warn(struct kith *k, enum wire_kind kind, const void *req
     return status;
 }
 
+/* A mark_alert request acknowledges an alert, or starts or ends a silence. */
 static int send_mark(struct kith *k, const struct mark_alert *request)
 {
     return request_and_warn(k, WIRE_MARK_ALERT, request);

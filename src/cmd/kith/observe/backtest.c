@@ -1,4 +1,4 @@
-/* `kith scale backtest`. */
+/* `kith scale backtest`: replays the load history of a service against its autoscaling settings. */
 #include "metrics/analysis/backtest.h"
 #include "client/admin/history_query.h"
 #include "cmd/kith/cli_request.h"

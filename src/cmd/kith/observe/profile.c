@@ -1,4 +1,4 @@
-/* `kith profile`. */
+/* `kith profile`: profiles running instances, and merges their profiles into one report. */
 #include "addons/profiler/profile_page.h"
 #include "addons/profiler/profile_sum.h"
 #include "addons/profiler/profile_targets.h"
@@ -14,7 +14,7 @@
 #define FOR_MS      10000
 #define FOR_MIN_MS  100
 #define FOR_MAX_MS  600000
-#define ROUND_MS    1000u /* poll interval of each target */
+#define ROUND_MS    1000u /* per target */
 #define RESPONSE_MS 3000
 
 static volatile sig_atomic_t interrupted;
@@ -41,7 +41,7 @@ static int find_targets(struct kith *k, struct profile_targets *targets)
     return status;
 }
 
-/* Returns how many are still running. */
+/* Polls each unfinished target once. Returns the number of targets that are still running. */
 static uint32_t poll_targets(struct kith *k, struct profile_targets *targets, uint32_t wait_ms)
 {
     uint32_t running = 0;

@@ -62,7 +62,8 @@ static int read_config(void *ret, struct bytes text, struct arena *mem, struct s
     return config_read(ret, text, mem, errors);
 }
 
-/* A context or a network address may name another host, so only a socket path is accepted. */
+/* Returns the socket path in --addr or KITH_ADDR, or NULL. A network address is ignored, because it may name another
+ * host. */
 static const char *named_socket(const struct kith *k)
 {
     const char *address = k->args.text[FLAG_ADDR] ? k->args.text[FLAG_ADDR] : getenv("KITH_ADDR");

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_ACCESS_REQUESTS_H
 #define KITH_CONTROL_ACCESS_REQUESTS_H
 /*
- * Handles requests about roles (role_requests.c), tokens (token_requests.c), logins and permissions. They are already
- * authorized. A removal or revocation is written with a higher major version than the row that it ends, so it wins over
- * every concurrent change, regardless of clocks.
+ * Handles requests about roles (role_requests.c), tokens (token_requests.c), logins (external identity providers) and
+ * permissions. The requests are already authorized. A removal or revocation is written with a higher major version than
+ * the row that it replaces, so it wins over every concurrent change, regardless of clocks.
  */
 #include "core/control/common/context.h"
 

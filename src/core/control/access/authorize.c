@@ -55,6 +55,7 @@ void authorizer_row(struct control *c, const struct turn *t, const struct row *r
 static void log_bad_token(struct authorizer *d, struct turn *t,
                           const struct access_decision *decision)
 {
+    /* `more` counts further refusals that this decision stands for. */
     d->unlogged += decision->more;
     if (t->now_us < d->next_log_us) {
         d->unlogged++;

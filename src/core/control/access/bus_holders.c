@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+/* A holder's `named` objects are the topics and streams that it has explicitly asked to use. */
 #define NAMED_MAX BUS_HOLDER_ROW_NAMED_MAX_ITEMS
 
 /* A token holder as a user of the bus servers. */

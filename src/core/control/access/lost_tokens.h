@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_LOST_TOKENS_H
 #define KITH_CONTROL_LOST_TOKENS_H
 /*
- * A lost host cannot revoke the tokens of its instances (host/app_token.h). So each host refuses the tokens of
- * instances whose slot was reassigned or withdrawn. Nothing is written: the host may only be partitioned, and when it
- * returns, its own rows show what runs there.
+ * A lost (unreachable) host cannot revoke the tokens of its instances (host/app_token.h). So every other host suspends
+ * the tokens of its instances that were replaced or removed. Nothing is written: the lost host may only be partitioned,
+ * and when it returns, its own rows show what runs there.
  */
 #include "core/state/turn.h"
 

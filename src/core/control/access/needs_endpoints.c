@@ -1,5 +1,6 @@
-/* The permissions required to register endpoints and prepared queries. A request that names an existing object also
- * needs permission on that object as it is now. */
+/* The permissions required to register endpoints and prepared queries. Each needs_*() function adds the permissions
+ * for one decoded request to `n`. A request that names an existing object also needs permission on that object as it
+ * is now. */
 #include "core/control/access/required_permissions.h"
 #include "core/control/control_internal.h"
 #include "core/control/endpoints/checktarget.h"

@@ -1,4 +1,5 @@
-/* The permissions required for KV keys, sessions and topics. */
+/* The permissions required for KV keys, sessions and topics. Each needs_*() function adds the permissions for one
+ * decoded request to `n`. */
 #include "core/control/access/required_permissions.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/control_internal.h"
@@ -47,6 +48,7 @@ void needs_keys(struct needs *n, const void *request)
         NEED_ALL(GRANT, ANY);
 }
 
+/* A read_abroad request reads KV keys of another cluster. */
 void needs_remote_keys(struct needs *n, const void *request)
 {
     const struct read_abroad *r = request;

@@ -1,4 +1,5 @@
-/* The permissions required for networks, ports, ingress names and addresses. */
+/* The permissions required for networks, ports, ingress names and addresses. A stack is a group of services that are
+ * deployed together. NEED_ALL(RUN, NODE) requires `run` on all hosts. */
 #include "core/control/access/required_permissions.h"
 
 #include "core/control/catalog/service_status.h"

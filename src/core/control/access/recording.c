@@ -30,6 +30,7 @@ bool recording_is_audited(const struct audit *a, uint16_t kind)
         return false;
     case WIRE_REPORT_ENDPOINT:
     case WIRE_RENEW_SESSION:
+    /* An application reports its metrics. */
     case WIRE_GIVE_FIGURES:
     case WIRE_PUT_BLOB: /* the change that uses the blob is audited */
     case WIRE_PUT_LAYER:

@@ -20,7 +20,7 @@ struct recording { /* zero-initialize before use */
     bool open;     /* a change is in progress, and the fields below describe it */
     struct audit_entry entry;
     struct bytes *objects;
-    /* All objects; the leading ones that come from required permissions. */
+    /* The number of objects, and how many leading ones come from required permissions. */
     uint32_t objects_n, needed_n;
     uint64_t route, correlation;
     size_t effects_from;

@@ -124,7 +124,7 @@ static void plan(struct needs *n, const void *request)
     apply(n, &(struct apply){.specs = r->specs, .specs_n = r->specs_n});
 }
 
-/* A snapshot includes all volumes of the copy set. */
+/* A snapshot includes all volumes of the copy set: the volumes that are replicated together. */
 static void require_for_copy_set(struct needs *n, const struct volume *v)
 {
     const struct volumes *all = &n->control->context.catalog.volumes;
@@ -518,7 +518,8 @@ static void put_flags(struct needs *n, const void *request)
         NEED(WRITE, FLAG, r->flags[i].name);
 }
 
-/* The receivers' addresses may be secret. */
+/* With `put`, the request asks for the rules as users applied them. That needs `read`, because the receivers'
+ * addresses may be secret. */
 static void alert_rules(struct needs *n, const void *request)
 {
     bool put = ((const struct get_alert_rules *)request)->put;

@@ -37,6 +37,7 @@ struct needs {
 
 enum needs_result { NEEDS_FOUND, NEEDS_UNDECLARED, NEEDS_UNREADABLE };
 
+/* Adds the permissions for the request `in` to `n`. Sets *err for NEEDS_UNREADABLE. */
 enum needs_result needs_find(struct needs *n, const struct incoming *in, struct wire_error *err);
 
 /* -- shared with the needs_*.c files; each function adds required permissions to `n` -- */

@@ -45,8 +45,8 @@ static bool removes_last_grant(const struct access_call *a, const struct role_ch
     return removes;
 }
 
-/* Refuses to change a role of a standby realm, because the next replication would overwrite it. Returns true after
- * sending an error response. */
+/* Refuses to change a role of a realm (failover group) that is on standby here, because the next replication would
+ * overwrite the change. Returns true after sending an error response. */
 static bool refuse_standby_role(struct access_call *a, struct bytes role)
 {
     struct realm realm;
@@ -164,8 +164,8 @@ static void reply_not_found(struct access_call *a, struct bytes name)
               "there is no role " BYTES_FMT ": `kith role list` lists them", BYTES_ARG(name));
 }
 
-/* Otherwise the tokens would inherit any later role with this name. app:NAME and host:NAME exist without a row, so
- * tokens keep them. */
+/* Removes a deleted role from all tokens, which would otherwise inherit any later role with this name, and responds.
+ * app:NAME and host:NAME exist without a row, so tokens keep them. */
 static void remove_from_tokens(struct access_call *a, const struct drop_role *r)
 {
     bool stays = rolebook_has_role(&(struct rolebook){0}, r->name);

@@ -1,4 +1,4 @@
-/* Handles the requests that create, change, revoke and list tokens. */
+/* Handles the requests that create, change, revoke and list tokens. A token's accessor is its public identifier. */
 #include "core/control/access/access_requests.h"
 #include "core/control/common/reply.h"
 #include "core/wire/text.h"

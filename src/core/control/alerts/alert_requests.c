@@ -15,6 +15,7 @@
 
 /* ---- queries ---- */
 
+/* Sorts active alerts first (`over_ms`, the time of resolution, is 0), then by severity, then newest first. */
 static int compare_by_severity(const void *a, const void *b)
 {
     const struct alert_info *x = a, *y = b;

@@ -15,7 +15,7 @@ struct rule_set;
 void alert_answer(struct turn *t, const struct incoming *in);
 void alert_answer_silences(struct turn *t, const struct incoming *in);
 void alert_answer_rules(struct turn *t, const struct incoming *in);
-/* Handlers for mark_alert and put_alert_rules. */
+/* Handlers for mark_alert, which acknowledges an alert or starts or ends a silence, and for put_alert_rules. */
 void alert_mark(struct context *c, struct turn *t, const struct incoming *in);
 void alert_put_rules(struct context *c, struct turn *t, const struct incoming *in);
 

@@ -19,7 +19,8 @@ void alerts_deinit(struct alerts *a)
     receivers_deinit(&a->receivers);
 }
 
-/* One evaluation pass over all rules and alerts. */
+/* One evaluation pass over all rules and alerts. In an alert's row, `over_ms` is the time of resolution, or 0 while
+ * the alert is active. */
 struct pass {
     struct alerts *a;
     struct context *c;

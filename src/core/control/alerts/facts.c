@@ -22,7 +22,7 @@
 #include <string.h>
 
 #define ONE                1000u /* counts are in thousandths */
-#define PER_SERVICE        11u   /* maximum number of metrics */
+#define PER_SERVICE        11u   /* maximum number of metrics, as for the next three */
 #define PER_DAEMON         8u
 #define PER_VOLUME         3u
 #define PER_BUS            1u
@@ -80,6 +80,7 @@ struct metric_batch {
     struct arena *mem;
 };
 
+/* `enum figure_unit` is the unit of a metric. */
 static void add_metric(struct metric_batch *out, const char *series, uint64_t value,
                        enum figure_unit unit)
 {
@@ -122,6 +123,7 @@ static void collect_job(struct metric_batch *out, const struct catalog *c, const
                FIGURE_UNIT_COUNT);
 }
 
+/* Reports a canary (a `trial` in rows and series) that was withdrawn. */
 static void collect_canary(struct metric_batch *out, const struct catalog *c,
                            const struct state *state, const struct service *s)
 {
@@ -292,7 +294,7 @@ static void collect_audit_breaks(struct metric_batch *out, const struct context 
     }
 }
 
-/* Reports how long each realm's two clusters have been out of sync. */
+/* Reports how long the two clusters of each realm (failover group) have been out of sync. */
 static void collect_realms(struct metric_batch *out, const struct context *c, const struct turn *t)
 {
     struct row row = {0};

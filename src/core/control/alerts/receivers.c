@@ -41,6 +41,7 @@ static struct bytes sender_key(struct bytes receiver, struct arena *mem)
     return bytes_str(arena_printf(mem, "%s" BYTES_FMT, ALERT_PREFIX_SENDER, BYTES_ARG(receiver)));
 }
 
+/* In the row, `turn` selects the sender among the live hosts, and `failed` counts consecutive failures. */
 static struct alert_turn_row read_sender_row(const struct turn *t, struct bytes receiver,
                                              struct arena *mem)
 {
@@ -86,6 +87,7 @@ static bool is_sender(const struct context *c, const struct turn *t, struct byte
 
 /* ---- pending notifications ---- */
 
+/* An alert_told records a delivery to one receiver. Its `over` is set if the resolution was delivered. */
 static const struct alert_told *find_delivery(const struct alert_told_row *row,
                                               struct bytes receiver)
 {

@@ -54,13 +54,13 @@ struct notification_list {
 
 struct receiver {
     struct notification_list seen;     /* notifications that were due in the previous pass */
-    struct notification_list sent;     /* in flight while `number` is not 0 */
+    struct notification_list sent;     /* in flight while `request_id` is not 0 */
     struct notification_list recorded; /* delivered by this host, and checked until recheck_us */
     kith_time recheck_us;
     struct bytes name; /* owned */
     uint64_t number;
     kith_time until_us;
-    bool held_back;      /* `sent` has only the alerts about this host */
+    bool held_back;      /* the only new alerts in `sent` are per-host alerts */
     kith_time resend_us; /* Alertmanager: when this host repeats the firing alerts */
 };
 
@@ -75,6 +75,7 @@ struct receivers { /* zero-initialize before use */
 void receivers_deinit(struct receivers *n);
 /* Why the last notification to this receiver failed, in mem. Empty if it was delivered, or if there was none. */
 struct bytes receivers_problem(const struct turn *t, struct bytes receiver, struct arena *mem);
+/* Sends the notifications that are due from this host. Call once per evaluation pass. */
 void receivers_step(struct receivers *n, const struct rule_set *rules, struct context *c,
                     struct turn *t);
 void receivers_handle_result(struct receivers *n, const struct rule_set *rules, struct context *c,

@@ -11,6 +11,7 @@
 #define DAY_MS (24ull * 3600 * 1000)
 #define MIN_MS (60u * 1000)
 
+/* The built-in rules. `when` is the condition as users see it, and `says` is the alert's message. */
 static const struct alert_rule defaults[] = {
     {.name = TEXT("host-gone"),
      .series = TEXT("member/*/gone"),

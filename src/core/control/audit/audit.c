@@ -139,7 +139,7 @@ static void apply_settings(struct audit *a, struct turn *t, const struct row *ro
     a->settings.changed_by = (struct bytes){0};
 }
 
-/* ---- breaks ---- */
+/* ---- breaks: logs that have lost lines ---- */
 
 /* Other hosts learn of the break from the head that follows this line. */
 static void report_break(struct audit *a, struct turn *t, const struct ulid *node, uint64_t line,
@@ -343,6 +343,8 @@ static void drop_rows(struct audit *a, struct turn *t, uint64_t flushed)
     a->unflushed = unflushed;
 }
 
+/* In the event, `filing` marks the result of a flush, `filed` is the last line in the files, and `astray` is a line
+ * that did not follow the last one there, or 0. */
 void audit_flush_done(struct audit *a, struct turn *t, const struct event_audited *e)
 {
     if (!e->filing)

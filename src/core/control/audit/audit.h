@@ -3,13 +3,14 @@
 /*
  * This host's audit log (core/audit/audit_line.h), which the row `settings` of table audit turns on.
  *
- * A line is a local row in the same batch as its change, so both are on disk or neither is, without an extra sync. Soon
- * afterwards it is flushed from the state to the files (daemon/store/audit_files.h). In each minute with new lines, the
- * head is signed (core/audit/audit_head.h). The head is logged as a line, and published as this host's row of table
- * audit_head, of which other hosts keep some versions (witness.h).
+ * A line is first stored as a local (unreplicated) row in the same batch as its change, so both are on disk or neither
+ * is, without an extra sync. Soon afterwards it is flushed from the state to the files (daemon/store/audit_files.h). In
+ * each minute with new lines, the host signs a head: the number and hash of the last line (core/audit/audit_head.h).
+ * The head is logged as a line, and published as this host's row of table audit_head, of which other hosts keep some
+ * versions (witness.h).
  *
  * See core/control/access/recording.h for the content of a line, audit_refusals.h for the rate limit on refusals, and
- * outflow.h for data that crosses bridges.
+ * outflow.h for data that is sent to other clusters.
  */
 #include "core/audit/audit_head.h"
 #include "core/control/audit/audit_refusals.h"

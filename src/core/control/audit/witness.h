@@ -1,14 +1,16 @@
 #ifndef KITH_CONTROL_WITNESS_H
 #define KITH_CONTROL_WITNESS_H
 /*
- * Heads of the other hosts' audit logs. An attacker who controls a host has its key, and can rewrite both its log and
- * its row. So each host keeps the heads that it saw in local rows, which no other host can write.
+ * Keeps the heads of the other hosts' audit logs. A head is the signed number and hash of a log's last line. An
+ * attacker who controls a host has its key, and can rewrite both its log and its published head. So each host keeps the
+ * heads that it received in local rows, which no other host can write.
  *
  * It keeps WITNESS_HEADS of each log: recent ones close together, older ones further apart. The spacing uses this
  * host's clock, so a flood of heads does not push out earlier ones.
  *
- * A head is contradicted when the next one is not for a later line, or comes from a daemon that started with fewer
- * lines: the log was restored from a copy, or truncated. Such a head is evidence, and is never thinned out.
+ * A head is contradicted when a newer head is for an earlier line, has another hash for the same line, or comes from a
+ * daemon that started with fewer lines: the log was restored from a copy, or truncated. A contradicted head is
+ * evidence, and is not thinned out within the retention period.
  */
 #include "core/audit/audit_head.h"
 #include "core/state/state.h"

@@ -4,7 +4,8 @@
 #include "core/control/common/context.h"
 
 void bus_answer(const struct context *c, struct turn *t, const struct incoming *in);
-/* Sends the `bus` response with the credentials of `user`, or without credentials if `user` is empty. */
+/* Sends the `bus` response with the credentials of `user`, or without credentials if `user` is empty. `revision`
+ * identifies a token holder's current permissions, and is otherwise empty. */
 void bus_send_details(const struct context *c, struct turn *t, const struct incoming *in,
                       struct bytes user, struct bytes revision);
 

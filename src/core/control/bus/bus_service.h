@@ -22,8 +22,8 @@
 #define BUS_LISTENERS_TAG      "messages-doors" /* comma-separated: mqtt, websocket */
 
 /* The NATS monitor has no authentication, so its pages are below a secret path, which is in each server's
- * BUS_MONITOR_FILE. Hosts below BUS_MONITOR_LEVEL cannot check such a server, so while there are any,
- * BUS_OPEN_MONITOR is added to the variant. */
+ * BUS_MONITOR_FILE. Hosts below BUS_MONITOR_LEVEL cannot check the health of such a server. While there are any, the
+ * flag BUS_OPEN_MONITOR disables the secret path. A variant is a mask of this flag and the listeners. */
 #define BUS_MONITOR_LEVEL 4 /* feature level */
 #define BUS_MONITOR_FILE  "monitor.conf"
 #define BUS_OPEN_MONITOR  4u
