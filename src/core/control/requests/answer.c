@@ -31,6 +31,7 @@ static void fail_unknown_service(struct turn *t, const struct incoming *in, stru
 
 /* -- services -- */
 
+/* Fills info->held with the `needs` entries that the dependency graph ignores. */
 static void list_ignored_needs(const struct context *c, const struct service *s,
                                struct service_info *info, struct arena *mem)
 {
@@ -46,6 +47,7 @@ static void list_ignored_needs(const struct context *c, const struct service *s,
     }
 }
 
+/* Lists the ids of other services that have the same name as `s`. */
 static void list_aliases(const struct context *c, const struct service *s,
                          struct service_info *info, struct arena *mem)
 {
@@ -165,6 +167,7 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
         info->image = spec->container.image;
         info->digest = spec->container.digest;
     }
+    /* `promises`: the service declares an SLA. */
     info->promises = spec && (spec->sla.available_ppm || spec->sla.latency_p95_ms);
     if (spec && request->functions) {
         info->functions = spec->functions;

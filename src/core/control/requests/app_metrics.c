@@ -76,6 +76,7 @@ static struct app_metric *find_or_add_app(struct app_metrics *a, struct bytes pr
 
 /* ---- reports ---- */
 
+/* Stores each value in thousandths of its unit, in the order of series_defs. */
 static void record_report(struct app_metric *f, const struct give_figures *g, kith_time now_us)
 {
     uint64_t interval_us = now_us > f->at_us ? (uint64_t)(now_us - f->at_us) : 1;

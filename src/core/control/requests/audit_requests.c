@@ -109,7 +109,7 @@ static const struct member *find_host(struct request_ctx *q, struct bytes name)
     return m;
 }
 
-/* Returns false if the request has been forwarded or failed instead. */
+/* Returns true if this host must handle the request. Otherwise forwards or fails it. */
 static bool is_for_this_host(struct request_ctx *q, struct bytes name, enum wire_kind kind)
 {
     if (q->wait.forwarded || !name.len)
@@ -138,6 +138,8 @@ static void get_page(struct request_ctx *q, const struct get_audit *request)
     audit_read(a, q->turn, q->wait.number, q->in->payload);
 }
 
+/* Responds with signed heads (latest hashes) of a host's audit chain: a new one for this host's own chain, otherwise
+ * the heads that this host has witnessed. */
 static void get_heads(struct request_ctx *q, const struct get_audit_heads *request,
                       struct arena *mem)
 {

@@ -8,6 +8,7 @@
 
 void audit_requests_receive(struct reads *r, struct context *c, struct turn *t,
                             const struct incoming *in, uint32_t kind, bool forwarded);
+/* Handles a finished write or read of the log, and responds to the waiting request, if any. */
 void audit_requests_complete(struct reads *r, struct context *c, struct turn *t,
                              const struct event_audited *e);
 

@@ -11,7 +11,7 @@
 #include "core/wire/text.h"
 #include "lib/base/name_syntax.h"
 
-/* A task's number is its read_wait number ORed with one of these flags. */
+/* A task's number is the id of its read_wait ORed with one of these flags. */
 #define LISTS_SNAPSHOTS (UINT64_C(1) << 62)
 #define READS_SECRETS   (UINT64_C(1) << 61)
 

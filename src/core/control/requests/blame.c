@@ -169,7 +169,7 @@ static void add_move(struct blame_query *q, const struct placement *p,
         buf_printf(&text, " moves to " BYTES_FMT,
                    BYTES_ARG(node_display_name(&q->context->catalog, &move->node)));
     buf_printf(&text, ": " BYTES_FMT, BYTES_ARG(move->why));
-    /* Sorts after its cause, in insertion order. */
+    /* This stamp sorts the move after the commands of the same millisecond, in insertion order. */
     add_finding(q,
                 &(struct blame_entry){.at_ms = move->at_ms,
                                       .by = bytes_str("placement"),

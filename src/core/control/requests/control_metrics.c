@@ -28,6 +28,7 @@ struct collector {
     kith_time now_us;
 };
 
+/* `value` is in thousandths for counts, percentages and milliseconds. */
 static void add_metric(struct collector *w, const char *series, uint64_t value,
                        enum figure_unit unit, bool additive)
 {

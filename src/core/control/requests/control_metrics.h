@@ -31,6 +31,7 @@ void control_metrics_measure(struct control_metrics *f, struct mesh_report *mesh
 /* Handles an authorized get_history. `forwarded` is set if it arrived inside a `forward` message. */
 void control_metrics_get(const struct control_metrics *f, struct reads *r, struct context *c,
                          struct turn *t, const struct incoming *in, bool forwarded);
+/* Responds to the get_history request that waited for this read. */
 void control_metrics_read(struct reads *r, struct turn *t, const struct event_history_read *e);
 
 #endif

@@ -25,7 +25,7 @@ static bool is_host_selected(const struct survey *s, const struct ulid *node)
     return !s->lost_n;
 }
 
-/* Counts an omitted entry if no line is left. The last line is reserved for that count. */
+/* Returns false, and counts the entry as omitted, if no line is left. The last line is reserved for that count. */
 static bool reserve_line(struct survey *s)
 {
     bool fits = s->lines->count + 1 < WHY_LINES_MAX_ITEMS;

@@ -172,7 +172,8 @@ static void explain_no_other_host(struct buf *text, const struct catalog *c,
     host_fit_explain(text, c, s, tally);
 }
 
-/* A job wants no slot between runs, so nothing else would reveal that no host can run it. */
+/* Explains why no host can run a job; empty if one can. A job wants no slot between runs, so nothing else would
+ * reveal this. */
 static struct bytes explain_job(const struct catalog *c, const struct service *s,
                                 struct tally *tally)
 {
@@ -279,7 +280,7 @@ static void why_placement(struct lines *l, const struct context *c, const struct
     buf_deinit(&slot);
 }
 
-/* The row shows the instance as running, but its host, the only writer of that row, is unreachable. */
+/* Whether the row shows the instance as running while its host, the only writer of that row, is unreachable. */
 static bool is_unconfirmed(const struct catalog *c, const struct instance *i)
 {
     return instance_state_has_process((enum instance_state)i->state) &&
@@ -423,7 +424,8 @@ static void why_rule_violated(struct lines *l, const struct catalog *c, const st
     buf_deinit(&why);
 }
 
-/* An update keeps an instance on its host without checking the capacity there. */
+/* Warns if a host of the service has more memory reserved than it can allocate. An update can cause this, since it
+ * keeps an instance on its host without checking the capacity. */
 static void why_overcommitted(struct lines *l, const struct catalog *c, const struct service *s,
                               struct tally *tally)
 {

@@ -11,8 +11,8 @@ struct control;
 struct place;
 
 void explain_why(struct control *control, struct turn *t, const struct incoming *in);
-/* Explains why a service is below its desired count; empty if it is not. The text is allocated in the arena of
- * `tally`, which can be reused across calls. */
+/* Explains why a service is below its desired count; empty if it is not. `tally` is scratch space for per-host
+ * usage, reusable across calls. The text is allocated in its arena. */
 struct bytes explain_problem(const struct place *place, const struct context *c,
                              const struct service *s, struct tally *tally);
 /* Describes the first placement that violates place.with or place.not_with; empty if none does. Allocates in the

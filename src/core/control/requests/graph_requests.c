@@ -50,6 +50,7 @@ static struct node_info node_of(const struct catalog *c, const struct service *s
                               .count = service_wanted(c, s)};
 }
 
+/* Describes the service's k-th dependency. In edge_info, `held` means that the graph ignores the edge. */
 static struct edge_info edge_of(const struct catalog *c, const struct service *s, uint32_t k,
                                 struct arena *mem)
 {

@@ -132,7 +132,7 @@ static struct bytes skip_bytes(struct bytes text, size_t n)
     return bytes_of(text.data + n, text.len - n);
 }
 
-/* Validation is strict because lego uses the e-mail address and the URL's host as directory names. */
+/* Validation is strict because lego, the ACME client, uses the e-mail address and the URL's host as directory names. */
 static bool is_email(struct bytes text)
 {
     size_t at = span_alnum(text, ".+-_");

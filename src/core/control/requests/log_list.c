@@ -16,6 +16,7 @@ struct surveyed_host {
     bool done;
 };
 
+/* One pending search. */
 struct log_survey {
     struct log_survey *next;
     struct read_wait client;

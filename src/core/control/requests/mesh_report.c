@@ -99,6 +99,7 @@ enum mesh_trust_status mesh_report_state(const struct mesh_report *m)
         return MESH_TRUST_FAILS;
     if (m->status.starting)
         return MESH_TRUST_UNKNOWN;
+    /* `entry` is the reason why this host cannot accept encrypted traffic from other hosts. */
     return m->status.entry.len ? MESH_TRUST_SHUT : MESH_TRUST_WORKS;
 }
 
@@ -117,6 +118,7 @@ const struct mesh_info *mesh_report_service(const struct mesh_report *m, const s
     else
         info->problem = bytes_str(
             "nothing on this host uses it: no running instance here uses ${mesh.NAME}, or lists it in needs or wants");
+    /* `goes_on`: the mesh still serves with its previous configuration. */
     if (m->status.problem.len && !m->status.goes_on)
         info->problem = m->status.problem;
     mesh_address_print(&address, mesh_number(c->mesh, spec->name));

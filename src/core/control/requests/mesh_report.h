@@ -19,7 +19,7 @@ struct mesh_count {
     uint32_t p50_us, p95_us; /* last known values; the mesh reports them every MESH_WINDOW_MS */
 };
 
-struct mesh_counts { /* counters at `at_us`, the baseline for rates */
+struct mesh_counts { /* counters at `sampled_us`, the baseline for rates */
     struct mesh_count items[MESH_REPORT_SERVICES];
     uint32_t n;
     kith_time at_us;

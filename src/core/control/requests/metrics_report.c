@@ -178,7 +178,7 @@ static int compare_slot_then_newest(const void *a, const void *b)
     return order ? order : (x->created_ms < y->created_ms) - (x->created_ms > y->created_ms);
 }
 
-/* During a rollout a slot has two instances, and a series may appear only once. */
+/* Lists only the newest instance of each slot: during a rollout a slot has two, and a series may appear only once. */
 static void list_instances(struct report_builder *r)
 {
     struct local *i;

@@ -21,6 +21,7 @@ static struct bytes find_listening_program(const struct network_row *host,
     return bytes_str("another program");
 }
 
+/* Appends why the host cannot publish the ports from p->port to p->port + p->more, if it cannot. */
 static void describe_host(struct buf *out, struct bytes name, const struct network_row *host,
                           const struct published_port *p)
 {

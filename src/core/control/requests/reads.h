@@ -13,6 +13,7 @@
 
 struct context;
 
+/* A "wait": one request in flight. */
 struct read_wait {
     uint64_t number;      /* id of the local read, or correlation id of the forwarded request */
     struct ulid instance; /* the local instance that the request targets */

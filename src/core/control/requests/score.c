@@ -8,6 +8,7 @@
 
 #define FULL 100u
 
+/* The maximum points of each part (health_part.most). */
 enum { SERVICE_READY = 60, SERVICE_STEADY = 20, SERVICE_DEPENDENCIES = 20 };
 enum { HOST_INSTANCES = 50, HOST_DISK = 15, HOST_MEMORY = 15, HOST_CPU = 10, HOST_CHECKS = 10 };
 enum { CLUSTER_SERVICES = 60, CLUSTER_HOSTS = 25, CLUSTER_MAJORITY = 15 };

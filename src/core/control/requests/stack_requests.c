@@ -35,6 +35,7 @@ static bool has_failed(const struct instance *i, const struct instance_row *repo
            i->state == INSTANCE_STATE_UNHEALTHY || (i->done && !i->succeeded);
 }
 
+/* Sets ret->failure and the instance concerned. instance_row.ends counts an instance's exits. */
 static void find_failure(const struct listing *l, const struct service *s,
                          struct stack_service *ret)
 {
@@ -373,8 +374,8 @@ static void compare_variables(struct changes *all, const struct bundle *current,
     }
 }
 
-/* A new seed changes a volume's files, not the mount. Reports that change, and resets the seed in `next` so that
- * compare_fields() ignores it. */
+/* A seed is the initial content of a volume. A new seed changes the volume's files, not the mount. Reports that
+ * change, and resets the seed in `next` so that compare_fields() ignores it. */
 static void compare_seeds(struct changes *all, const struct container_spec *current,
                           struct container_spec *next, struct arena *mem)
 {

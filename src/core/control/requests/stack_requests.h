@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_STACK_REQUESTS_H
 #define KITH_CONTROL_STACK_REQUESTS_H
-/* Handles queries about stacks: `kith stacks`, `kith ps`, and the plan and progress of `kith deploy`. */
+/* Handles queries about stacks (groups of services deployed together): `kith stacks`, `kith ps`, and the plan and
+ * progress of `kith deploy`. */
 #include "core/control/placement/place.h"
 
 /* Handles get_stacks. */

@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_WHY_CLAIMS_H
 #define KITH_CONTROL_WHY_CLAIMS_H
-/* The lines of `kith why` about an ingress name or published port that a service has lost to an older claim. */
+/* The lines of `kith why` about an ingress name or published port that a service cannot use, because another service
+ * claimed it first. */
 #include "core/auth/authority.h"
 #include "core/control/catalog/catalog.h"
 #include "core/control/requests/lines.h"

@@ -20,6 +20,7 @@ struct demand_entry {
     struct ulid service, node;
     uint64_t busy;    /* load, in thousandths of a fully busy instance */
     uint32_t ceiling; /* see work_add() */
+    /* The service misses its latency objective. */
     bool slow;
     bool outbound_only; /* a local entry, on a host that is neither coordinator nor successor */
     bool unmeasured;    /* the host has no measurements, and only relays the idle time */

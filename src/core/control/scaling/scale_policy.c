@@ -139,7 +139,7 @@ static uint32_t max_count(uint32_t a, uint32_t b)
 static void track_idle_time(struct scale_history *p, const struct scale_spec *spec, uint64_t load,
                             kith_time now_us)
 {
-    /* The desired counts during the gap are unknown. */
+    /* After a gap in the observations, restart the window: the desired counts during the gap are unknown. */
     if (p->mean_us && now_us - p->mean_us > OBSERVATION_GAP_MAX)
         p->observed_since_us = now_us;
     if (load && p->seen_load)

@@ -24,6 +24,7 @@ struct scaled_service {
     struct scale_decision decided;
     struct instance_size needs; /* the largest needs of any instance; 0 if unknown */
     kith_time resized_us;       /* the last resize attempt */
+    /* Visited by the current scaling_evaluate(), which drops all other entries. */
     bool seen;
 };
 

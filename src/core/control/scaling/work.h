@@ -24,7 +24,8 @@ struct work_sum {            /* accumulates the reports of several hosts; empty 
     uint64_t ceilings, weights;
 };
 
-/* `ceiling` is defined in core/mesh/concurrency.h; 0 means none. */
+/* Adds one host's load. `ceiling` is that host's upper bound for the service's total load (core/mesh/concurrency.h);
+ * 0 means none. */
 void work_add(struct work_sum *sum, uint64_t busy, uint32_t ceiling);
 /* The total load. The bounded part is limited to the mean of the ceilings, weighted by each host's load. */
 uint64_t work_total(const struct work_sum *sum);

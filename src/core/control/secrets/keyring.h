@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_KEYRING_H
 #define KITH_CONTROL_KEYRING_H
 /*
- * The rows of table sealing_key, and what a host can open with them. A sealing key is stored in sealed boxes: one for
- * each host that holds it, and, once it is retired, one for a later key. So a holder of the later key can open
- * everything that was sealed earlier. No key is kept in memory: each is opened on demand, which takes about 0.1 ms.
+ * The rows of table sealing_key, and what a host can decrypt with them. A sealing key is a key pair that encrypts the
+ * keys of secrets. Its private key is stored in sealed boxes (public-key ciphertexts): one for each host that holds it,
+ * and, once it is retired, one for a later key. So a holder of the later key can open everything that was sealed
+ * earlier. No key is kept in memory: each is opened on demand, which takes about 0.1 ms.
  *
  * sealing.h decides which host writes which box.
  */

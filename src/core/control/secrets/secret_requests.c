@@ -7,6 +7,7 @@
 
 #define NAMED_MAX 3 /* services listed in one message */
 
+/* The services that use a secret. */
 struct users {
     struct bytes names[SECRET_INFO_SERVICES_MAX_ITEMS];
     uint32_t n;

@@ -211,7 +211,8 @@ struct bytes bus_user_describe(struct bus_user *u, const struct bus_permissions 
     return bytes_str(edition);
 }
 
-/* If `bus` is NULL, prints the name instead of the key. */
+/* `bus` is the root key from which the users' keys are derived. If it is NULL, prints the name instead of the user's
+ * key. */
 static void print_user(struct buf *out, const struct key32 *bus, struct bytes name)
 {
     buf_str(out, "    {nkey: ");

@@ -1,15 +1,15 @@
 #ifndef KITH_CONTROL_CLAIMS_H
 #define KITH_CONTROL_CLAIMS_H
 /*
- * Which host starts which run of a job: the rows of table job. A host starts a run only when the row grants it, and a
- * majority decides the row (kv/claiming.h). So two coordinators, or two sides of a partition, never start the same run
- * twice.
+ * Records which host starts which run of a job: the rows of table job. A host claims a run, and starts it only when the
+ * row grants the claim. A majority decides the row (kv/claiming.h), so two coordinators, or two sides of a partition,
+ * never start the same run twice.
  *
- * A grant is for one attempt. When a host accepts a run, it picks a random series of attempts, and continues with the
- * next after each refusal. So an old refusal cannot be mistaken for a new one, and a host that has lost its record of a
- * run recognizes that the grant is not its own.
+ * A grant is for one attempt id, which consists of a series (the high bits) and a counter. A host picks a random series
+ * when it accepts a run, and increments the counter after each refusal. So an old refusal cannot be mistaken for a new
+ * one, and a host that has lost its record of a run recognizes that the grant is not its own.
  *
- * A row holds the last CLAIMS_MAX runs. A run that is older than those, or as old as one that was dropped, is never
+ * A row holds the last CLAIMS_MAX runs. Dropping a past run raises floor_ms, and no new run at or before that time is
  * granted. A clock that was ahead may have granted future runs: they count when their time comes.
  */
 #include "core/state/state.h"

@@ -200,6 +200,7 @@ const struct pair *mesh_callers(struct mesh_addresses *m, const struct service_s
 
 bool mesh_addresses_on_status(struct mesh_addresses *m, const struct mesh_status *status)
 {
+    /* `goes_on`: the mesh still serves with its previous configuration. */
     bool broken = status->problem.len && !status->goes_on, became_ready = broken && !m->broken;
 
     m->broken = broken;

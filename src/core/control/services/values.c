@@ -168,7 +168,7 @@ struct walk {
     kith_time now_us;
     kith_time *at_us;
     bool settled;
-    struct buf *out; /* receives the values to hash; NULL to compute only `settled` */
+    struct buf *out; /* receives the values to hash; NULL to compute only `stable` */
     bool files;      /* walk only the files and the container's hosts entries */
 };
 

@@ -38,6 +38,7 @@ struct values {
 /* Whether the arguments, environment or files of the specification use ${addr}. */
 bool values_uses_address(const struct service_spec *spec);
 
+/* Returns `text` with its variables expanded, allocated in `mem`. */
 struct bytes values_resolve(const struct values *v, struct bytes text, struct arena *mem);
 
 /* Hash of the current values of all endpoints that the specification uses; 0 if it uses none. */

@@ -9,6 +9,7 @@
 #define LIVE_PASSES     2 /* the second pass copies the changes made during the first */
 #define SWITCH_ATTEMPTS 2 /* a killed attempt may have succeeded, which the retry detects */
 
+/* volume.move also holds the id of a conversion. */
 static bool is_same_conversion(const struct volume *v, const struct volume *first)
 {
     return volume_is_converting(v) && ulid_equal(&v->move, &first->move);

@@ -2,9 +2,11 @@
 #define KITH_CONTROL_COPY_CONVERT_H
 /*
  * Converts the volumes of a group into one copy set when a service requests copies, and back into plain directories
- * when no service does. Volumes that no service mounts are unchanged, so `kith down` keeps their copies.
+ * when no service does. A group is the volumes that are tied together by the services that mount them. A copy set is
+ * snapshotted and replicated as a unit, in the host's storage pool. Volumes that no service mounts are unchanged, so
+ * `kith down` keeps their copies.
  *
- * The volumes' home host makes all state transitions:
+ * The volumes' home (the host with their data) makes all state transitions:
  * - ready -> converting: the data is copied while the services run.
  * - converting -> switching: all but the latest changes have been copied.
  * - switching -> ready: the services have stopped, and each volume is in its new location or, after a failure, still in

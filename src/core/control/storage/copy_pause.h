@@ -1,11 +1,13 @@
 #ifndef KITH_CONTROL_COPY_PAUSE_H
 #define KITH_CONTROL_COPY_PAUSE_H
 /*
- * Pauses the writers of a copy set for a snapshot in a plain pool (workload/storage/pool_mirror.h).
+ * Pauses the writers of a copy set (volumes that are snapshotted as a unit) for a snapshot in a plain pool, which is a
+ * storage pool without btrfs (workload/storage/pool_mirror.h).
  *
  * A pool task may report that it needs a pause. To its owner it then stays TASK_RUNNING. Once no writer is starting or
- * stopping, the order is resent with the instances to pause. The task holds the host's data lock until its second
- * result, so nothing starts on the set, and the health checks of the set's instances are suspended.
+ * stopping, the task's order (its description for kith-backup) is resent with the instances to pause. The task holds
+ * the host's data lock until its second result, so nothing starts on the set, and the health checks of the set's
+ * instances are suspended.
  */
 #include "core/control/storage/volume_work.h"
 

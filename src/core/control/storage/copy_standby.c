@@ -182,7 +182,8 @@ static bool has_role_in_set(const struct volume_work *w, const struct ulid *set)
     return false;
 }
 
-/* Finds a retained data directory that is no longer a volume and has been purged. Returns NULL if there is none. */
+/* Finds a retained data directory that is no longer a volume and has been purged. Returns NULL if there is none.
+ * Retained data (`aside` in the row) is what this host kept from before a failover. */
 static const struct ulid *find_purged(const struct volume_work *w, const struct copy_row *row)
 {
     for (uint32_t k = 0; k < row->aside_volumes_n; k++) {

@@ -111,6 +111,7 @@ struct copy_row copy_work_outcome(struct volume_work *w, const struct ulid *set,
 
     if (!ulid_is_zero(&result.snapshot.id))
         row.snapshot = result.snapshot;
+    /* `aside` describes the data that this host retains from before a failover. */
     if (task->rounds > task->failures) {
         row.aside = result.aside;
         row.aside_volumes = result.aside_volumes;

@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_COPY_WORK_H
 #define KITH_CONTROL_COPY_WORK_H
 /*
- * Helpers shared by the home and the standbys of a copy set (catalog/copy_rows.h): pool tasks, and this host's copy
- * row. A new task for a set kills the previous task, so callers must run one at a time.
+ * Helpers for copy sets, the groups of volumes that are snapshotted as a unit (catalog/copy_rows.h). They run tasks in
+ * this host's storage pool, and maintain its copy row, which reports the snapshot that it has. A new task for a set
+ * kills the previous task, so callers must run one at a time.
  */
 #include "core/control/catalog/copy_rows.h"
 #include "core/control/storage/volume_work.h"

@@ -5,8 +5,8 @@
  * directory is registered in the volume table as SERVICE/0. It is then converted, copied, moved and promoted like any
  * volume, and the table overrides the data location in the slot's placement (placement/hold.h).
  *
- * The directory keeps its path, and the volume's id is the lineage of the data. So registering it changes nothing on
- * disk, and neither does releasing it once it has left the pool.
+ * The directory keeps its path, and the volume's id is the data's existing id (its lineage). So registering it changes
+ * nothing on disk, and neither does releasing it once it has left the storage pool.
  */
 #include "core/control/storage/volume_work.h"
 

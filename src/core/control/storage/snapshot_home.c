@@ -24,6 +24,7 @@ struct visit {
     struct snapshot_ledger ledger;
     struct task *task;
     struct volume_group group; /* empty unless this host is the home */
+    /* The number of pre-update snapshots to keep. */
     uint32_t keep;
 };
 

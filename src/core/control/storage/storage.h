@@ -36,7 +36,7 @@ void storage_on_row(struct storage *s, struct context *c, struct turn *t, const 
 void storage_on_result(struct storage *s, struct context *c, struct turn *t,
                        const struct event_data_moved *e);
 
-/* Reconciles all storage, and sets s->at_us to the next deadline. */
+/* Reconciles all storage, and sets s->deadline_us. */
 void storage_settle(struct storage *s, struct key_store *store, struct place *place,
                     struct locals *locals, struct context *c, struct turn *t);
 

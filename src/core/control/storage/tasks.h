@@ -27,13 +27,16 @@ enum task_kind {
     TASK_OPEN,
     TASK_OPEN_RENAMED, /* like TASK_OPEN, after a data directory in the set was renamed */
     TASK_SNAPSHOT,
+    /* The last snapshot before a move. */
     TASK_SNAPSHOT_LAST,
+    /* The snapshot at shutdown. */
     TASK_SNAPSHOT_FINAL,
     TASK_RESTORING, /* this and TASK_IDLE are only markers, and run nothing */
     TASK_IDLE,
     TASK_FETCH,
     TASK_DROP,
     TASK_PURGE,
+    /* Creates, restores and deletes user-visible snapshots (snapshot_home.h). */
     TASK_SAVE,
     TASK_SAVE_WAIT,
 };
@@ -44,6 +47,7 @@ struct task {
     struct task *next;
     enum task_kind kind;
     struct ulid subject; /* a volume, a copy set, or a service */
+    /* Distinguishes tasks of one kind and subject: the id of a move, a generation or a version. */
     struct ulid move;
     enum task_state state;
     bool wanted;
@@ -72,7 +76,7 @@ struct task *tasks_get(struct tasks *all, const struct turn *t, enum task_kind k
                        const struct ulid *subject, const struct ulid *move);
 void task_run(struct task *task, uint64_t number);
 void task_end(struct task *task, const struct turn *t, uint64_t bytes, struct bytes why);
-/* The running task with this number, or NULL. */
+/* The running task whose id is `number`, or NULL. */
 struct task *tasks_running(struct tasks *all, uint64_t number);
 /* Records a task's result. Returns false if the event matches no task. */
 bool tasks_on_result(struct tasks *all, const struct turn *t, const struct event_data_moved *e);

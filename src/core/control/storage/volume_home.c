@@ -97,6 +97,7 @@ static void prepare_instances(struct volume_work *w)
 
 /* ---- the volume's directory ---- */
 
+/* `seed` is the digest of the blob with the volume's initial files, if any. */
 static void create_volume(struct volume_work *w, const struct volume *v)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_CREATE, &v->id, &no_move);
@@ -128,7 +129,8 @@ static void fail_sync(struct volume_work *w, const struct volume *v, const char 
     volume_work_note(w, v, "the sync has failed: %s", why);
 }
 
-/* A failed sync is not retried, because the services keep writing to the volume. */
+/* Copies the files of the blob v->incoming into the volume. A failed sync is not retried, because the services keep
+ * writing to the volume. */
 static void sync_files(struct volume_work *w, const struct volume *v)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_SYNC, &v->id, &v->sync);

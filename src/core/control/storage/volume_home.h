@@ -1,10 +1,12 @@
 #ifndef KITH_CONTROL_VOLUME_HOME_H
 #define KITH_CONTROL_VOLUME_HOME_H
 /*
- * The lifecycle of a volume, except for moves: it is claimed, created, measured and deleted.
+ * The lifecycle of a volume, except for moves: it is claimed (added to the volume table with a home, the host that
+ * stores it), created, measured and deleted.
  *
- * The first host on which an instance needs a missing volume claims all volumes of its group. If that host cannot run
- * every service of the group, it claims them for another host.
+ * A group is the volumes that are tied together by the services that mount them. The first host on which an instance
+ * needs a missing volume claims all volumes of its group. If that host cannot run every service of the group, it claims
+ * them for another host.
  */
 #include "core/control/storage/volume_work.h"
 

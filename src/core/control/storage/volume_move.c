@@ -314,8 +314,9 @@ static void run_live_passes(struct volume_work *w, const struct volume *first)
     set_state(w, first, VOLUME_STATE_STOPPING);
 }
 
-/* Consensus may commit the change of home while this host crashes without learning so. The stored row then prevents
- * it from copying again over what has become the live volume. */
+/* Runs the last pass, and returns true once the data is here. Consensus may commit the change of home while this
+ * host crashes without learning so. The stored row then prevents it from copying again over what has become the live
+ * volume. */
 static bool has_arrived(struct volume_work *w, const struct volume *first, const struct volume *v)
 {
     struct stored_row row;

@@ -33,7 +33,7 @@ bool volume_work_is_due(struct volume_work *w, kith_time at_us);
 /* Runs a pass over the volume's directory. */
 void volume_work_transfer(struct volume_work *w, struct task *task, const struct volume *v,
                           enum data_pass pass);
-/* Changes the note of a volume, if it differs. */
+/* Sets the volume's note, a status message for users, in the draft if it differs. */
 void volume_work_note(struct volume_work *w, const struct volume *v, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
