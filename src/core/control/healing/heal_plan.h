@@ -35,9 +35,9 @@ enum heal_next {
  * problem. */
 void heal_begin(struct heal_row *row, const struct heal_flow *flow, int64_t now_ms);
 
-/* Decides what to do next, and updates row->state: WORKING, MENDED (fixed by a step), PASSED (recovered otherwise),
- * HELD (blocked or over budget) or FAILED. Sets row->over_ms when the problem ends. `spent` is the sum of
- * heal_count_recent_steps() over all rows. */
+/* Decides what to do next, and updates row->state. HEAL_STATE_MENDED means fixed by a step, HEAL_STATE_PASSED
+ * recovered otherwise, and HEAL_STATE_HELD blocked or over budget. Sets row->over_ms when the problem ends. `spent`
+ * is the sum of heal_count_recent_steps() over all rows. */
 enum heal_next heal_decide(const struct heal_flow *flow, struct heal_row *row,
                            const struct heal_observation *observed, uint32_t spent, int64_t now_ms);
 
