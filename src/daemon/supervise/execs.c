@@ -128,6 +128,7 @@ static bool is_finished(const struct session *x)
     return x->has_exited && x->out[0].fd < 0 && x->out[1].fd < 0;
 }
 
+/* Responds to the pending poll with the message `exec_said`: the buffered output, and at the end the exit status. */
 static void send_response(struct session *x)
 {
     struct report *r = report_new(EVENT_EXEC_SAID);

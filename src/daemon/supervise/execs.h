@@ -31,7 +31,8 @@ void execs_free(struct execs *s); /* kills the running programs; accepts NULL */
 
 void execs_handle_request(struct execs *s, const struct effect_exec *e);
 
-/* Kills the programs that `kith exec` runs in this instance, whose process has exited. Its data may move next. */
+/* Call when an instance's process has exited. Kills the programs that `kith exec` runs in it, because its data may
+ * be moved to another host next. */
 void execs_instance_exited(struct execs *s, const struct ulid *instance);
 
 /* Reaps programs, answers due polls and expires sessions. Call it after each pollset_wait(). */

@@ -172,6 +172,7 @@ static void send_started(struct procs *p, const struct ulid *id, const struct li
     actor_msg_send(p->pipe, started_report(id, data, started));
 }
 
+/* `ran_out` means that the memory limit was exceeded, and `lapsed` that the instance's lease expired. */
 static void send_exited(struct procs *p, const struct ulid *id, const struct run_exit *e)
 {
     struct report *r = report_new(EVENT_EXITED);
@@ -290,6 +291,7 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
     ret->lease_us = e->lease_us;
     ret->lease_grace_ms = e->lease_grace_ms;
     ret->open_files = p->open_files;
+    /* kith-run is to report the started process directly to this daemon. */
     ret->hears = true;
     ret->artifact = e->artifact;
     ret->version = e->version;
@@ -308,7 +310,7 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
 }
 
 /* Writes the intent and starts kith-run under the directory's lock. Returns NULL, or an error message. On failure,
- * *ret_by_host is true if the host is at fault. */
+ * *ret_host_fault is true if the host is at fault. */
 static const char *launch_runner(struct procs *p, const struct effect_start *e,
                                  const struct run_intent *intent, const char *dir,
                                  const struct lineage_found *data, bool *ret_by_host,
@@ -353,7 +355,8 @@ static const char *launch_runner(struct procs *p, const struct effect_start *e,
     return NULL;
 }
 
-/* Prepares the data directory of an instance with persistent data. Returns NULL, or an error message. */
+/* Prepares the data directory if the instance has persistent data (`data_counts`), and checks its lineage, the id of
+ * that data. Returns NULL, or an error message. */
 static const char *prepare_data(const struct effect_start *e, const struct run_intent *intent,
                                 struct lineage_found *ret, bool *ret_by_host, struct arena *mem)
 {

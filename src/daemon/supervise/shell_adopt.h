@@ -1,6 +1,7 @@
 #ifndef KITH_SHELL_ADOPT_H
 #define KITH_SHELL_ADOPT_H
-/* Finds the instances that a previous kithd of this host left, running or exited. See procs.h. */
+/* Finds the instances that a previous kithd of this host left, running or exited. Each has a run directory with its
+ * intent (kithd's description of what to run) and its state (written by kith-run). See procs.h. */
 #include "lib/base/arena.h"
 #include "lib/os/procfs.h"
 #include "workload/runtime/rundir.h"

@@ -1,6 +1,7 @@
 #include "daemon/telemetry/otlp_metrics.h"
 #include <string.h>
 
+/* Field numbers and enum values of OTLP's metrics.proto. */
 enum { FAMILY_NAME = 1, FAMILY_HELP = 2, FAMILY_UNIT = 3 };
 enum { FAMILY_GAUGE = 5, FAMILY_SUM = 7, FAMILY_HISTOGRAM = 9 };
 enum { DATA_POINTS = 1, DATA_TEMPORALITY = 2, DATA_MONOTONIC = 3 };

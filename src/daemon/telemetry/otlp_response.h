@@ -23,7 +23,8 @@ struct otlp_outcome {
     char message[EXPORT_STATUS_ERROR_MAX + 1]; /* one line of UTF-8; empty: no error or warning */
 };
 
-/* A receiver's text that quotes one of the secrets of `config` is withheld. `retry_us` is only the Retry-After. */
+/* Classifies the response. The receiver's text is omitted if it quotes one of the secrets of `config`. `retry_us`
+ * comes from Retry-After, and includes no backoff. */
 struct otlp_outcome otlp_response_read(const struct http_response *r,
                                        const struct effect_telemetry *config);
 

@@ -62,7 +62,8 @@ static bool is_capability_list(struct bytes b)
     return true;
 }
 
-/* A container that still runs could replace a directory by a link to the host's files while rsync reads it. */
+/* Starts rsync on a view of `dir` in which no symbolic link is followed, where supported (beneath_view()). Otherwise
+ * a running container could replace a directory by a link to the host's files while rsync reads it. */
 static int start_as_root(struct transfer *transfer, struct pollset *set, struct program_plan *plan,
                          const char *dir, const char **source, struct arena *mem, struct buf *why)
 {

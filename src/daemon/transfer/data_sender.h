@@ -1,9 +1,9 @@
 #ifndef KITH_DAEMON_DATA_SENDER_H
 #define KITH_DAEMON_DATA_SENDER_H
 /*
- * Streams with the purpose "data": another host reads a slot's data directory on this host with rsync (move.h is the
- * other side). A request names a service and a slot, never a path. It always runs the same command, as the directory's
- * owner, so it can read nothing that the service itself could not.
+ * Serves streams with the purpose "data": another host uses rsync to read the data directory of a slot (one replica
+ * position of a service) on this host. move.h is the other side. A request names a service and a slot, never a path. It
+ * always runs the same command, as the directory's owner, so it can read nothing that the service itself could not.
  */
 #include "daemon/transfer/stream_set.h"
 

@@ -31,6 +31,7 @@ struct flow {                    /* zeroed at the start, with both windows close
     uint64_t advertised;         /* the window end that was last sent to the remote side */
 };
 
+/* Returns how many of `want` bytes fit into the remote side's window. */
 size_t flow_sendable(const struct flow *f, size_t want);
 
 /* flow_receive() accounts for `len` bytes received at `offset`. It returns 0, FLOW_LOST if the offset is not the
@@ -43,7 +44,7 @@ uint64_t flow_window_end(const struct flow *f);
 bool flow_needs_update(const struct flow *f);
 
 struct pacer {
-    uint64_t per_s;       /* bytes per second; 0: no limit */
+    uint64_t per_s;       /* 0: no limit */
     kith_time drained_us; /* when all data sent so far will have drained at this rate */
 };
 

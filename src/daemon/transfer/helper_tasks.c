@@ -20,7 +20,7 @@ struct helper_task {
     const char *too_large;
     struct program program;
     int memfd;
-    void (*done)(void *arg, const struct event_data_moved *e); /* NULL: use all->done */
+    void (*done)(void *arg, const struct event_data_moved *e); /* NULL: use tasks->done */
     void *arg;
 };
 

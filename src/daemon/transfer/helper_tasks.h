@@ -31,7 +31,7 @@ struct helper_ends { /* the standard output and input of a task; the caller clos
     int from_fd, to_fd;
 };
 
-/* done() is called once, possibly from here. */
+/* Starts a task. done() is called once, before this returns if the task cannot start. */
 void helper_tasks_start(struct helper_tasks *all, const struct helper_plan *plan);
 /* Like helper_tasks_start(), but returns the task's stdout and stdin in *ret, for a stream. If the task cannot
  * start, returns NULL with the reason appended to *why, and does not call done(). */

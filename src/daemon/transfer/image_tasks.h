@@ -11,6 +11,7 @@ struct image_tasks { /* the pointers are borrowed */
     struct helper_tasks *helpers; /* its done() receives every result */
 };
 
+/* `e->order` is the task's input, and `e->number` identifies its result. */
 void image_tasks_effect(struct image_tasks *all, const struct effect_images *e);
 
 #endif

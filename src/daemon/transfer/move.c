@@ -62,7 +62,7 @@ TAILQ_HEAD(move_list, move);
 struct mover {
     const struct mover_config *config;
     struct move_list list;
-    bool has_shell; /* remote_shell() has copied kith-run */
+    bool has_shell; /* prepare_remote_shell() has copied kith-run */
 };
 
 static void start_next(struct mover *mover);
@@ -422,7 +422,8 @@ static void on_emptied(void *arg, int status, const char *why)
     buf_deinit(&error);
 }
 
-/* Removes the remains of an interrupted attempt first. A volume that exists at its final path is complete. */
+/* Creates a volume, and unpacks its seed archive, if any. Removes the remains of an interrupted attempt first. A
+ * volume that exists at its final path is complete. */
 static void create_volume(struct move *m)
 {
     struct program_plan plan = {.argv = {"rm", "-rf", "--one-file-system", m->dir.incoming, NULL},

@@ -47,6 +47,8 @@ struct mover_config { /* borrowed until mover_free() */
 struct mover *mover_new(const struct mover_config *c);
 void mover_free(struct mover *m); /* before stream_set_free(); keeps staged data */
 
+/* Queues the operation that `e->pass` selects: a copy, a removal, creating or updating a volume, or probing whether
+ * an instance could start here. `e->slot` is the replica position of the service that owns the data. */
 void mover_effect(struct mover *m, const struct effect_move_data *e);
 
 /* Runs due retries and disk space checks. Call it after each pollset_wait(). */

@@ -1,9 +1,9 @@
 #ifndef KITH_DAEMON_POOL_RELAY_H
 #define KITH_DAEMON_POOL_RELAY_H
 /*
- * Streams with the purpose "copy": a standby fetches a snapshot from the home of a copy set, the host that has the
- * volume. Both ends are tasks of kith-backup (workload/storage/pool_transfer.h). A standby names a set and a snapshot,
- * never a path.
+ * Streams with the purpose "copy": a standby host fetches a snapshot of a replicated volume from the host that has the
+ * volume. Both ends are tasks of kith-backup (workload/storage/pool_transfer.h). The request has the ids of a copy set
+ * (the unit of replication) and of a snapshot, never a path.
  */
 #include "daemon/transfer/helper_tasks.h"
 #include "daemon/transfer/stream_set.h"

@@ -1,8 +1,9 @@
 #ifndef KITH_DAEMON_POOL_WATCH_H
 #define KITH_DAEMON_POOL_WATCH_H
 /*
- * Enlarges the storage pool of standby copies before its writers fill it, also between replication passes. The less
- * free space the pool has, the more often it is measured. A host without a pool image measures nothing.
+ * Enlarges the pool, the file system image that holds volumes with standby copies, before its writers fill it, also
+ * between replication passes. The less free space the pool has, the more often it is measured. A host without a pool
+ * image measures nothing.
  */
 #include "daemon/transfer/helper_tasks.h"
 

@@ -107,6 +107,7 @@ static void on_program_exit(void *arg)
  * polled whenever a program is started or killed. */
 static _Thread_local pid_t killed[KILLED_MAX];
 
+/* Reaps the killed processes that have exited, and adds `pid` to the list unless it is 0 or the list is full. */
 static void reap_killed(pid_t pid)
 {
     for (size_t i = 0; i < KILLED_MAX; i++) {

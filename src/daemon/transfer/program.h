@@ -54,10 +54,10 @@ struct program_plan {
 int program_start(struct program *p, struct pollset *set, struct program_plan *plan,
                   struct buf *why);
 
-/* Returns the `why` that was passed to ended(), without its "NAME: " prefix. */
+/* Returns the `why` that was passed to the exit callback, without its "NAME: " prefix. */
 const char *program_strip_name(const struct program *p, const char *why);
 
-/* Kills the program's process group, if the program is running. Does not call ended(). */
+/* Kills the program's process group, if the program is running. Does not call the exit callback. */
 void program_stop(struct program *p);
 
 #endif

@@ -1,6 +1,7 @@
 #ifndef KITH_SHELL_STREAMS_STAGING_DIR_H
 #define KITH_SHELL_STREAMS_STAGING_DIR_H
-/* The data directory of a slot that is being moved to this host (move.h): its staging path and its owner. */
+/* The paths and the owner of a data directory that is being moved to this host (move.h). The data is staged in
+ * `incoming`, and then renamed to `target`. A slot is one replica position of a service. */
 #include "lib/base/arena.h"
 #include "lib/base/buf.h"
 

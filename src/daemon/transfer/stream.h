@@ -1,8 +1,9 @@
 #ifndef KITH_SHELL_STREAMS_STREAM_H
 #define KITH_SHELL_STREAMS_STREAM_H
 /*
- * One stream: converts between its user's descriptors and frames. It knows nothing of connections. It passes outgoing
- * frames to stream_send(), and stream_set.c delivers incoming ones. The interface for users is in stream_set.h.
+ * One stream: converts between frames and the descriptors of its user, the local code that opened or accepted it. It
+ * knows nothing of connections. It passes outgoing frames to stream_send(), and stream_set.c delivers incoming ones.
+ * The interface for users is in stream_set.h.
  */
 #include "core/wire/frame.h"
 #include "daemon/pollset.h"
@@ -50,7 +51,7 @@ void stream_pump(struct stream *s, kith_time now_us);
 
 void stream_handle_frame(struct stream *s, const struct frame *frame, kith_time now_us);
 
-/* Advertises the receive window to the remote side. */
+/* Advertises the receive window to the remote side, in the message `stream_room`. */
 void stream_send_window(struct stream *s, kith_time now_us);
 
 /* Closes the stream and calls the user's ended(). With `notify`, also informs the remote side. `why` is NULL on

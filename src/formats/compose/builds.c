@@ -128,7 +128,7 @@ static void add_plain_options(struct build_planner *b)
     }
 }
 
-/* Builders split these values at commas. */
+/* Reports an error and returns false if `text` has a comma, because builders split these values at commas. */
 static bool has_no_comma(struct build_planner *b, const struct tree *node, const char *key,
                          const char *text)
 {

@@ -20,12 +20,14 @@ struct compose_source {
     struct bytes text; /* empty: errors must not quote it, because it may hold passwords */
 };
 
+/* A position in a source file. */
 struct compose_at {
     const struct compose_source *source; /* NULL: not from a file */
     struct spec_at at;
 };
 
 enum tree_kind { TREE_NULL, TREE_BOOL, TREE_INT, TREE_FLOAT, TREE_TEXT, TREE_LIST, TREE_MAP };
+/* How a node combines with earlier files: merged by default, or as its YAML tag !reset or !override says. */
 enum tree_tag { TREE_MERGE, TREE_RESET, TREE_OVERRIDE };
 /* What a path was relative to, before it was made absolute. */
 enum tree_base { TREE_ABSOLUTE, TREE_PROJECT, TREE_HOME };
@@ -97,6 +99,7 @@ struct tree *tree_find(const struct tree *map, const char *path);
 const char *tree_text(const struct tree *map, const char *path);
 bool tree_true(const struct tree *map, const char *path);
 int64_t tree_int(const struct tree *map, const char *path, int64_t otherwise);
+/* Whether the scalar at the path equals `text`. */
 bool tree_is(const struct tree *map, const char *path, const char *text);
 uint32_t tree_count(const struct tree *node);
 bool tree_is_scalar(const struct tree *node); /* false for TREE_NULL */

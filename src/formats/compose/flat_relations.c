@@ -97,7 +97,7 @@ struct number {
 /* An inverted index, which avoids comparing all pairs of services: a name is searched for only in the services that
  * contain its first word. */
 struct flat_index {
-    struct name_index words;    /* word -> struct numbers: the services that contain it */
+    struct name_index words;    /* word -> struct service_list: the services that contain it */
     struct numbers *candidates; /* for each service, the services that it may mention */
 };
 
@@ -174,6 +174,7 @@ static struct flat_index *index_services(const struct tree *services, struct are
 
 /* ---- ports ---- */
 
+/* Adds `port`, unless `inside`, the port within the container, is already listed. */
 static void add_port(struct flattening *f, struct service_spec *spec, struct port_spec *ports,
                      uint16_t inside, struct port_spec port)
 {

@@ -81,7 +81,7 @@ static void select_services(struct compose_context *c, struct compose_project *p
 
 /* ---- one service ---- */
 
-/* Values under `key` win over those of the files. */
+/* Merges the variables of `files` into the service's map `key`. Values that are already in that map win. */
 static void read_variable_files(struct compose_context *c, const struct compose_project *p,
                                 struct tree *service, const struct tree *files, const char *key)
 {
@@ -328,7 +328,8 @@ static void keep_used_resources(struct compose_context *c, const struct compose_
     }
 }
 
-/* Depth first. `state` maps each visited service to whether it is finished. */
+/* Depth-first search for missing dependencies and cycles. `state` maps each visited service to whether it is
+ * finished. */
 static void check_dependencies(struct compose_context *c, const struct compose_project *p,
                                const struct tree *service, struct tree *state)
 {

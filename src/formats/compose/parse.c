@@ -66,7 +66,7 @@ static bool is_one_of(const char *text, const char *a, const char *b, const char
     return strcmp(text, a) == 0 || strcmp(text, b) == 0 || strcmp(text, c) == 0;
 }
 
-/* The core schema of YAML 1.2, and 017 as octal. */
+/* Infers the type of an unquoted scalar by the core schema of YAML 1.2. In addition, 017 is octal. */
 static void resolve_plain(struct arena *mem, struct tree *node)
 {
     const char *text = node->text;

@@ -278,7 +278,7 @@ static void check_relations(struct translation *t, const struct tree *services)
                               "%s waits for %s to be healthy, but neither the file nor its image "
                               "gives it a healthcheck",
                               service->key, item->key);
-            /* A rollback would run the previous migration again. */
+            /* Disable automatic rollback: it would run the previous version of the job, such as a migration, again. */
             if (other && tree_is(item, "condition", "service_completed_successfully"))
                 other->rollback_ms = UINT32_MAX;
         }

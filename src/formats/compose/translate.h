@@ -23,7 +23,7 @@ struct translate_options {
 /* The digest that a dry run gives to an image that has never been built. */
 #define COMPOSE_UNBUILT "sha256:0000000000000000000000000000000000000000000000000000000000000000"
 
-/* A mount whose contents, or whose seed, the caller has to pack from a local path. */
+/* A mount whose contents, or whose seed (a volume's initial contents), the caller has to pack from a local path. */
 struct local_mount {
     struct mount_spec *mount;
     const char *path;
@@ -33,7 +33,7 @@ struct local_mount {
 
 struct translated {
     struct service_spec *specs; /* in the order of the file */
-    struct bundle *bundles;     /* one for each spec */
+    struct bundle *bundles;     /* for each spec, the values that are stored encrypted */
     uint32_t count;
     struct local_mount *local;
     /* The builds that the caller must run: one for each image, in the order of the file. */

@@ -1,5 +1,5 @@
-/* `devices`, `gpus` and deploy.resources.reservations.devices. A request for GPUs becomes the CDI names that Docker
- * uses for it. */
+/* `devices`, `gpus` and deploy.resources.reservations.devices. A request for GPUs becomes the Container Device
+ * Interface (CDI) names that Docker uses for it. */
 #include "formats/compose/translation.h"
 
 #include <inttypes.h>

@@ -203,7 +203,7 @@ static bool is_volumes_from_source(const struct translation *t)
     return false;
 }
 
-/* An anonymous volume belongs to the slot, unless another service mounts it with volumes_from. */
+/* An anonymous volume belongs to one replica (MOUNT_KIND_SLOT), unless another service mounts it with volumes_from. */
 static void make_anonymous(struct translation *t, struct mount_spec *mount)
 {
     const char *name = name_from_path(t->mem, arena_str(t->mem, mount->at));
@@ -378,7 +378,8 @@ static struct bytes read_declared_value(struct translation *t, const struct tree
     return (struct bytes){0};
 }
 
-/* A config from a file is shipped like any file. Everything else may be secret, and goes into the bundle. */
+/* A config from a file is uploaded like any local file. Other values may be secret, so they go into the encrypted
+ * bundle. An external one refers to a secret of the cluster. */
 static void mount_file(struct mount_builder *m, const char *kind, const struct tree *use)
 {
     struct translation *t = m->t;

@@ -167,6 +167,8 @@ static bool read_port(struct translation *t, const struct tree *item, struct pub
     return port != UNPUBLISHED;
 }
 
+/* Whether `p` directly follows `range`. `inside` is the container's port, and `more` counts the ports after the
+ * first. */
 static bool extends_range(const struct published_port *range, const struct published_port *p)
 {
     return range->port && p->port == range->port + range->more + 1 &&

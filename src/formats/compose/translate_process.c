@@ -1,4 +1,5 @@
-/* The container's process: environment, arguments, health check and stop signal. */
+/* The container's process: environment, arguments, health check and stop signal. Values that may be secret go into
+ * the bundle, which is stored encrypted. In the specification, SEALED_* placeholders stand for its command lines. */
 #include "formats/compose/translation.h"
 
 #include "formats/spec/signals.h"

@@ -16,6 +16,7 @@ struct translation {
 
     const struct tree *service; /* NULL: a top-level key is being read */
     struct service_spec *spec;
+    /* The service's values that are stored encrypted: environment, command lines and secret files. */
     struct bundle *bundle;
     const struct image_facts *image; /* NULL: not known yet */
 };

@@ -3,8 +3,8 @@
 /*
  * `kith import compose --stack`: converts translated services into a form that a service file can express.
  *
- * A service file has no sealed bundle, so variables and arguments become plain text, and each secret file becomes a
- * secret of the cluster. Local mounts get their paths, which `kith apply` uploads.
+ * A service file has no bundle of encrypted values, so variables and arguments become plain text, and each secret file
+ * becomes a secret of the cluster. Local mounts get their paths, which `kith apply` uploads.
  */
 #include "formats/compose/translate.h"
 
