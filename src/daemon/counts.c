@@ -76,6 +76,7 @@ static struct metric_value update_rate(const char *series, uint64_t *last, uint6
                                                          : UINT64_MAX};
 }
 
+/* The generated types call a metric a "figure". */
 struct effect gossip_metrics_add(struct gossip_metrics *g, const struct effect *e,
                                  const struct transport *t, kith_time now_us, struct arena *mem)
 {

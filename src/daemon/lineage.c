@@ -93,7 +93,7 @@ void lineage_retire(struct buf *out, const char *dir, const struct ulid *data)
     lineage_forget(dir);
 }
 
-/* Returns `mark` or, for a directory without a lineage file, an id made from its mtime and inode. */
+/* Returns `on_disk` or, for a directory without a lineage file, an id made from its mtime and inode. */
 static struct ulid lineage_or_fallback(const char *dir, const struct ulid *mark)
 {
     struct ulid ret = *mark;

@@ -1,10 +1,12 @@
 #ifndef KITH_SHELL_LINEAGE_H
 #define KITH_SHELL_LINEAGE_H
 /*
- * Identifies the data in a slot's directory, DATA/data/SERVICE/SLOT. The file .SLOT.lineage next to it holds the
- * lineage (core/control/placement/hold.h). A directory that is replaced is renamed to SLOT.old-LINEAGE. The rename
- * comes before the file is written, so an interrupted replacement is repeated, and no directory is ever mistaken for
- * another.
+ * Identifies the data in DATA/data/SERVICE/SLOT, the directory of a slot (one replica position of a service). A lineage
+ * is the id that a data set gets when it starts empty, and keeps when it moves between hosts
+ * (core/control/placement/hold.h). The file .SLOT.lineage next to the directory holds that id.
+ *
+ * A directory that is replaced is renamed to SLOT.old-LINEAGE. The rename comes before the file is written, so an
+ * interrupted replacement is repeated, and no directory is ever mistaken for another.
  */
 #include "lib/base/buf.h"
 #include "lib/base/ulid.h"

@@ -195,6 +195,7 @@ static void send_metrics(struct loop *l, const struct effect *e, kith_time now_u
     arena_deinit(&mem);
 }
 
+/* Passes the ring keys, the cluster's shared secrets, to the transport and the stream actor. */
 static void execute_ring(struct loop *l, const struct effect *e)
 {
     if (transport_set_ring(l->transport, &e->ring) != 0)

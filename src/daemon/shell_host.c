@@ -155,9 +155,12 @@ static uint64_t parse_meminfo(const char *text, const char *name)
     return kib;
 }
 
-/* The most runnable tasks that can be competing with this thread. Tasks of one other cgroup hardly delay it, even
- * if they are many. An idle thread is woken ahead of its competitors, hence the large factor.
- * The file has the run time, the time waited and the number of time slices (the kernel's sched-stats.rst). */
+/*
+ * Estimates an upper bound on the runnable tasks that compete with this thread, from its mean wait for a CPU. The
+ * host's run queue alone would overstate the delay, since many tasks in one other cgroup hardly delay this thread.
+ * WAIT_PER_TASK_NS is small because an idle thread is woken ahead of its competitors.
+ * schedstat has the run time, the time waited and the number of time slices (the kernel's sched-stats.rst).
+ */
 static uint64_t sample_competitors(struct host_sampler *s)
 {
     enum { WAIT_PER_TASK_NS = 250000 };
@@ -174,8 +177,9 @@ static uint64_t sample_competitors(struct host_sampler *s)
     return most;
 }
 
-/* The fourth field of /proc/loadavg is "RUNNABLE/ALL" (proc(5)). The averages need a minute to rise. One count
- * can hit a burst on a mostly idle host, so it is weighted by the CPU usage. */
+/* Returns the runnable tasks per CPU, from the field "RUNNABLE/ALL" of /proc/loadavg (proc(5)); the load averages
+ * would need a minute to rise. A single count can hit a burst on a mostly idle host, so it is weighted by the CPU
+ * usage. */
 static uint16_t sample_run_queue(struct host_sampler *s, uint16_t cpu_permille)
 {
     char text[128];

@@ -44,6 +44,7 @@ static int begin_full_update(struct lookups *l)
     return r;
 }
 
+/* A full update can span several effects: `anew` marks the first, and `whole` the last. */
 static int apply_update(struct lookups *l, const struct effect_lookup *e)
 {
     int r = e->anew ? begin_full_update(l) : 0;

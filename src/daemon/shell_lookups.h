@@ -19,6 +19,8 @@
 #define LOOKUPS_BEAT_US    (400 * KITH_MS)
 #define LOOKUPS_BEAT_EARLY (250 * KITH_MS) /* allowed advance if the loop is awake anyway */
 
+/* The lookup file is the local copy of the service endpoints and cluster members that applications on this host
+ * read. */
 struct shell_lookups { /* must outlive the actor */
     struct lookup_file *file;
     zsock_t *onward; /* receives written jobs and their ownership; may be NULL */
@@ -27,7 +29,7 @@ struct shell_lookups { /* must outlive the actor */
     atomic_uint_fast64_t done; /* number of jobs applied; stops while the file is out of date */
 };
 
-/* Starts the actor. The caller sets `file` and `onward`, and zeroes the other fields. */
+/* Starts the actor. The caller sets `file` and `forward_to`, and zeroes the other fields. */
 void shell_lookups_start(struct shell_lookups *l);
 
 struct job;

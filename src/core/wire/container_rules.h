@@ -1,8 +1,9 @@
 #ifndef KITH_WIRE_CONTAINER_RULES_H
 #define KITH_WIRE_CONTAINER_RULES_H
 /*
- * Which container settings and mounts are valid, beyond the bounds of the wire. Service files and the daemon apply the
- * same rules; the daemon has to, because these values become paths and mount options of a process that runs as root.
+ * Validates container settings and mounts, beyond the size limits that the decoder enforces. The parser of service
+ * files and the daemon apply the same rules; the daemon has to, because these values become paths and mount options of
+ * a process that runs as root.
  */
 #include "core/wire/gen/service.h"
 

@@ -55,6 +55,7 @@ static void copy_body(struct arena *mem, struct effect *e)
         e->publish = arena_bytes(mem, e->publish);
         return;
     default:
+        /* `send` stands for the whole union: all its members have the same address. */
         wire_copy(mem, effect_kinds[e->kind].table, &e->send, &e->send);
     }
 }

@@ -25,6 +25,8 @@
  */
 #define FRAME_MAX_BYTES (4u << 20)
 
+/* A frame with its envelope decoded. Each message kind belongs to one lane: a class of traffic with its own
+ * connections and queues. */
 struct frame {
     struct envelope envelope;
     const struct wire_kind_info *info; /* of envelope.kind */
@@ -33,7 +35,7 @@ struct frame {
 
 enum {
     FRAME_GARBAGE = 1, /* missing or invalid envelope, or the wrong lane for the kind */
-    FRAME_CLUSTER = 2, /* from another cluster: a reused address, or the wrong ring key */
+    FRAME_CLUSTER = 2, /* from another cluster: a reused address, or the wrong shared key */
     FRAME_PROTO = 3,   /* protocol ranges do not overlap: one side is too old */
     FRAME_KIND = 4,    /* a message this version does not know */
     FRAME_SIZE = 5,    /* exceeds the size limit of its kind */

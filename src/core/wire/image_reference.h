@@ -1,6 +1,7 @@
 #ifndef KITH_WIRE_IMAGE_REFERENCE_H
 #define KITH_WIRE_IMAGE_REFERENCE_H
-/* The name by which hosts store an image and ask each other for it. */
+/* Builds and parses image references: the names by which hosts store container images and request them from each
+ * other. */
 #include "core/wire/gen/service.h"
 #include "lib/base/arena.h"
 
@@ -23,6 +24,7 @@ struct bytes image_reference_digest(struct bytes reference);
 /* Returns the reference without @DIGEST. */
 struct bytes image_reference_name(struct bytes reference);
 
+/* Whether the reference names an OCI image layout on the host, and not an image in a registry. */
 bool image_reference_is_layout(struct bytes reference);
 
 /*

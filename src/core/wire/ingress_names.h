@@ -1,6 +1,7 @@
 #ifndef KITH_WIRE_INGRESS_NAMES_H
 #define KITH_WIRE_INGRESS_NAMES_H
-/* The ingress names of a service as one list. The first is stored in fields of its own, which earlier releases read. */
+/* Presents a service's ingress names (the host names under which the ingress serves it) as one list. The first name
+ * is stored in separate fields of mesh_spec, which earlier releases read. */
 #include "core/wire/gen/service.h"
 #include "lib/base/arena.h"
 
@@ -21,7 +22,8 @@ struct bytes ingress_name_parent(struct bytes host);
 /* Whether the name is the domain or a subdomain of it. Both are in normal form. */
 bool ingress_name_is_in(struct bytes name, struct bytes domain);
 
-/* The host tag that an item of ingress_settings.hosts stands for, unless it is `all` or `none`. Borrows the item. */
+/* Parses an item of ingress_settings.hosts, other than `all` or `none`, into the host tag that it selects. The item
+ * is KEY=VALUE or a host's name. The result points into `selector`. */
 struct pair ingress_selector_tag(struct bytes selector);
 
 #endif

@@ -1,6 +1,7 @@
 #ifndef KITH_WIRE_POST_H
 #define KITH_WIRE_POST_H
-/* Sends frames: adds the envelope, assigns the next sequence number of the lane, and appends the effect. */
+/* Sends messages from the state machine: adds the envelope, assigns the next sequence number of the message's lane
+ * (traffic class), and appends the effect that transmits the frame. */
 #include "core/wire/effect.h"
 #include "core/wire/frame.h"
 
@@ -16,7 +17,8 @@ struct post {
     struct post_count sent[POST_LANES]; /* by lane; a published frame counts once */
 };
 
-/* Kind and lane come from the message's definition. `payload` is the encoded message. */
+/* `payload` is an encoded message of this kind; the kind determines the lane. `correlation` matches a response to
+ * its request. */
 void post_send(struct post *p, struct effects *out, struct bytes uri, enum wire_kind kind,
                struct bytes payload, uint64_t correlation);
 void post_reply(struct post *p, struct effects *out, uint64_t route, enum wire_kind kind,

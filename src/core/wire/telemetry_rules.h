@@ -1,6 +1,7 @@
 #ifndef KITH_WIRE_TELEMETRY_RULES_H
 #define KITH_WIRE_TELEMETRY_RULES_H
-/* Validates and interprets the telemetry settings. */
+/* Validates and interprets the telemetry settings. A sink is a destination of exported data: OTLP logs, metrics or
+ * traces, journald, or syslog. */
 #include "core/wire/gen/telemetry.h"
 
 #define TELEMETRY_SINKS           (TELEMETRY_SINK_SYSLOG + 1)

@@ -22,6 +22,7 @@ void event_encode(struct buf *out, const struct event *event)
     buf_byte(out, (uint8_t)event->kind);
     append_number(out, (uint64_t)event->now_us);
     append_number(out, (uint64_t)event->wall_us);
+    /* `start` stands for the whole union, as `send` does for effects: all members have the same address. */
     wire_encode_unchecked(out, event_kinds[event->kind].table, &event->start);
     if (event->kind != EVENT_START)
         return;

@@ -1,8 +1,9 @@
 #ifndef KITH_WIRE_VALUE_H
 #define KITH_WIRE_VALUE_H
 /*
- * Structs described by tables, so that one piece of code writes, reads, checks, copies and prints
- * all of them. scripts/wiregen.py makes the tables of proto/; scripts/machinegen.py those of effects.
+ * Reflection tables for structs, so that one piece of code encodes, decodes, validates, copies and prints all of them.
+ * scripts/wiregen.py generates the tables of the messages in proto/, and scripts/machinegen.py the tables of events and
+ * effects.
  */
 #include "lib/base/arena.h"
 #include "lib/base/ulid.h"

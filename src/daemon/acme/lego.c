@@ -22,7 +22,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* File names in the directory of a run. Only WORK belongs to lego's user. */
+/* File names in the directory of a run. Only WORK_DIR belongs to lego's user. The CA's URL is called `directory` in
+ * ACME and in the settings. */
 #define PROCESS   "process"
 #define DIRECTORY "directory"
 #define OUTPUT    "output"

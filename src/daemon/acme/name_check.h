@@ -19,7 +19,7 @@ struct name_check { /* must not move after name_check_start() */
     const struct effect_acme *task;
     struct http_get *http;
     struct process getent;
-    int output_fd; /* -1: the name is resolved */
+    int output_fd; /* getent's output; -1 if getent is not running */
     kith_time until_us;
     struct buf token;
     struct name_target {

@@ -21,6 +21,8 @@ struct cursor {
     int watch;            /* inotify watch; -1 if the directory must be rescanned */
     bool positioned;
     bool gone; /* the directory was removed */
+    /* Offsets in the output: the three stages (see the header), the end of the current batch, and the end of the
+     * output. */
     uint64_t saved, settling, sent, read, end;
     struct run_source source;
     struct arena source_mem;

@@ -1,6 +1,7 @@
 #ifndef KITH_DAEMON_LOGS_LOG_INVENTORY_H
 #define KITH_DAEMON_LOGS_LOG_INVENTORY_H
-/* Lists the outputs that this host stores, one for each directory of DATA/run. */
+/* Lists the instance logs that this host stores, one for each directory of DATA/run. A log's source is the service
+ * and replica slot that produced it. */
 #include "core/wire/gen/run.h"
 #include "lib/base/arena.h"
 

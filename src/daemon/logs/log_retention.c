@@ -126,7 +126,8 @@ static void limit_host(struct exited_log *all, size_t count)
         charge_allowance(&left, &all[i], /* by_size= */ all[i].log.source.logs.size_bytes == 0);
 }
 
-/* A silent instance may have run long after its last output. */
+/* Returns the later of the last output and the lock file's mtime, since a silent instance may have run long after
+ * its last output. */
 static int64_t exit_time_ms(const struct stored_log *log)
 {
     char path[RUNDIR_PATH_MAX];

@@ -224,6 +224,7 @@ static void search_backwards(struct search *s)
     s->response->page.more = before > s->low;
 }
 
+/* In the query, `whole` withholds a last line that is still being written, and `last` requests the last N lines. */
 static void read_page(struct search *s)
 {
     if (s->query->whole)

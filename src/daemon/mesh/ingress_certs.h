@@ -15,7 +15,7 @@ struct ingress_certs {
     struct buf error;     /* empty if the certificates are usable */
 };
 
-/* Borrows the strings of `entry`. check() returns 0, or 1 with the reason in *why. */
+/* Borrows the strings of `listeners`. check() returns 0, or 1 with the reason in *why. */
 void ingress_certs_init(struct ingress_certs *p, const struct haproxy_listeners *entry,
                         int (*check)(const char *path, struct buf *why));
 void ingress_certs_deinit(struct ingress_certs *p);

@@ -22,12 +22,13 @@ struct ingress_ports { /* valid when zeroed: no listeners */
 
 void ingress_ports_deinit(struct ingress_ports *p);
 
-/* Sets the wanted addresses. Returns true if they changed; ingress_ports_try() must then be called. */
+/* Sets the wanted addresses. Returns true if they changed; ingress_ports_probe() must then be called. */
 bool ingress_ports_want(struct ingress_ports *p, const struct haproxy_listeners *flags,
                         const struct effect_ingress *e);
 
-/* Test-binds the wanted addresses, and fills `open` and `problem`. If `runs`, HAProxy is running and already has the
- * addresses in `held`. HTTPS addresses are skipped unless `https` is set. Returns true if `open` changed. */
+/* Test-binds the wanted addresses, and fills `usable` and `problem`. If `running`, HAProxy already listens on the
+ * addresses in `active_binds`, so they are not tested. HTTPS addresses are skipped unless `https` is set. Returns
+ * true if `usable` changed. */
 bool ingress_ports_try(struct ingress_ports *p, bool runs, bool https);
 
 #endif

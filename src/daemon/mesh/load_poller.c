@@ -10,7 +10,8 @@
 #define WORKERS_MAX         200u /* as mworker-max-reloads allows */
 #define POLL_TIME_RATIO     50   /* polling takes at most 1/50 of the time */
 
-/* Returns false if the worker did not respond. */
+/* Adds one replaced worker's open requests to the servers' counts. `per_instance`, the target number of requests per
+ * instance, is nonzero for services that scale by requests. Returns false if the worker did not respond. */
 static bool count_in_worker(struct mesh *m, struct proxy *p, long worker)
 {
     struct buf commands = {0}, response = {0};

@@ -49,7 +49,8 @@ struct mesh_actor {
     enum proxy_state state;
     /* The configuration of an inherited HAProxy; empty once this daemon takes over. */
     struct buf inherited;
-    kith_time hold_until_us; /* until then, it is kept if it has services unknown here */
+    /* Until then, `inherited` is kept if it has services that this daemon does not know. */
+    kith_time hold_until_us;
     kith_time start_us; /* no load before this: other hosts are still learning this host's CA */
     kith_time loaded_us, load_took_us;
     struct reloads reloads;
@@ -130,7 +131,8 @@ static void send_runtime_updates(struct mesh_actor *a)
     buf_deinit(&commands);
 }
 
-/* A reload can be seconds away, and instances stop meanwhile. */
+/* Sends endpoint changes while a reload is pending, because the reload can be seconds away and instances stop
+ * meanwhile. */
 static void update_before_reload(struct mesh_actor *a)
 {
     struct buf commands = {0};
@@ -421,7 +423,8 @@ static void apply_lookup(struct mesh_actor *a, const struct effect_lookup *e)
 {
     mesh_apply_lookup(&a->mesh, e);
     a->used = e->mesh_used;
-    /* The daemon's initial full update arrives in parts; later updates are incremental. */
+    /* The daemon's initial full update arrives in parts: `anew` marks the first, and `whole` the last. Later updates
+     * are incremental. */
     a->complete = a->complete || e->whole || (!a->has_update && !e->anew);
     a->has_update = true;
     a->active = true;

@@ -60,7 +60,7 @@ enum exclusion_verdict proxy_check(const struct proxy *p, struct bytes config,
                                    const struct haproxy_file *files, uint32_t files_n,
                                    struct buf *message);
 
-/* Call after each pollset_wait(). */
+/* Handles HAProxy's exit and the progress of a load, and returns the new state. Call after each pollset_wait(). */
 enum proxy_state proxy_turn(struct proxy *p, kith_time now_us);
 kith_time proxy_deadline(const struct proxy *p);
 

@@ -42,6 +42,7 @@ struct recorder {
 
 /* ---- writing ---- */
 
+/* The generated types call a metric a "figure". */
 static void add_point(struct recorder *r, struct bytes series, enum figure_unit unit,
                       uint64_t value, bool adds_up)
 {
@@ -101,7 +102,8 @@ static void add_duration(struct event_measure *m, struct metric_value *metrics, 
 }
 
 /* Builds the next EVENT_MEASURE, for alerts: the points collected so far, the time until the disk is full and the
- * certificate expires, anomalies, forecasts and resource needs. */
+ * certificate expires, anomalies, forecasts and resource needs. e->odd and e->needs are patterns of the series to
+ * watch for anomalies and to estimate needs for. */
 static void prepare_measure_event(struct recorder *r, const struct effect_metrics *e,
                                   size_t first_usage)
 {

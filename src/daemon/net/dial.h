@@ -30,7 +30,7 @@ struct dial {
     uint8_t id[64]; /* routing id, for a DEALER */
     size_t id_len;
     void *socket, *monitor;  /* NULL while it waits for retry_at_us */
-    bool websocket, greeted; /* greeted: the WebSocket handshake is complete */
+    bool websocket, greeted; /* ws_ready: the WebSocket handshake is complete */
     bool up;
     bool down;             /* DIAL_DOWN was reported since it was last up */
     kith_time retry_at_us; /* KITH_NEVER: nothing to retry */

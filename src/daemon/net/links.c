@@ -14,8 +14,9 @@ struct link {
     struct bytes uri; /* view of dial.uri */
     enum link_class kind;
     struct dial dial;
-    struct key32 gateway; /* a remote gateway's key, used instead of the ring key; else zero */
-    bool readable;        /* listed in links.readable */
+    /* Another cluster's gateway key, used instead of this cluster's server key; else zero. */
+    struct key32 gateway;
+    bool readable; /* listed in links.readable */
     TAILQ_ENTRY(link) by_readable;
 };
 

@@ -1,8 +1,9 @@
 #ifndef KITH_SHELL_LINKS_H
 #define KITH_SHELL_LINKS_H
 /*
- * This peer's outgoing connections: a DEALER per address and lane, from the first frame until it is idle, and a SUB per
- * neighbour, from subscribe to unsubscribe. Each has a struct dial, which opens and closes the socket as needed.
+ * This peer's outgoing ZeroMQ connections: a DEALER per address and lane (traffic class), from the first frame until it
+ * is idle, and a SUB per neighbour, from subscribe to unsubscribe. Each has a struct dial, which opens and closes the
+ * socket as needed. A turn is one iteration of the event loop.
  *
  * This module decides when a connection exists, when a new SUB may be opened, and which frames are queued (queue.h) or
  * dropped while a connection accepts none.

@@ -1,9 +1,9 @@
 #ifndef KITH_SHELL_QUEUE_H
 #define KITH_SHELL_QUEUE_H
 /*
- * The frames that wait for one connection, per lane. The queue is bounded in bytes and in age: a probe that was delayed
- * for two seconds would misstate when it was sent, and the next digest exchange repairs a state row anyway. So the
- * oldest frames are dropped first, and all drops are counted.
+ * The send queue of one connection. Its limits depend on the lane (traffic class). The queue is bounded in bytes and in
+ * age: a probe that was delayed for two seconds would misstate when it was sent, and anti-entropy repairs a lost state
+ * update anyway. So the oldest frames are dropped first, and all drops are counted.
  */
 #include "core/wire/gen/envelope.h"
 #include "lib/base/bytes.h"

@@ -38,7 +38,7 @@ void server_sockets_init(struct server_sockets *d, void *ctx, struct pollset *se
 void server_sockets_deinit(struct server_sockets *d);
 
 /* Binds the socket to its endpoint for each base URI; for SOCKET_LOCAL, the bases are the endpoints. Returns 0, or 1
- * with errno set. The socket is then closed, and d->by_role[which].uri is the endpoint that failed. */
+ * with errno set. The socket is then closed, and ss->by_role[which].uri is the endpoint that failed. */
 int server_sockets_bind(struct server_sockets *d, enum socket_role which, const char *const *bases,
                         size_t bases_n, const struct curve *keys);
 

@@ -144,7 +144,8 @@ static void rebind_at(struct transport *t, unsigned sockets, kith_time at_us)
     t->rebind_us = kith_time_min(t->rebind_us, at_us);
 }
 
-/* A cluster works without its bridges, so a failed bind is only logged and retried. */
+/* Binds the socket for bridges (connections from other clusters). The cluster works without them, so a failed bind
+ * is only logged and retried. */
 static void bind_gateway(struct transport *t, kith_time now_us)
 {
     const char *bases[TRANSPORT_BASES_MAX];

@@ -2,12 +2,13 @@
 #define KITH_SHELL_TRANSPORT_H
 /*
  * Sends and receives the peer's frames over ZeroMQ, on bound sockets (server_sockets.h) and outgoing connections
- * (links.h). Single-threaded.
+ * (links.h). Single-threaded. A turn is one iteration of the event loop.
  *
- * It decides which sockets are bound with which keys, which route a response takes (routes.h), in which order frames
- * are read, and which refusals are logged (log_throttle.h). A send never blocks. It does not inspect frames.
+ * The transport decides which sockets are bound with which keys, which route a response takes (routes.h), in which
+ * order frames are read, and which refusals are logged (log_throttle.h). A send never blocks. Frames are not inspected.
  *
- * A peer without the ring's secret key binds only the ipc socket. It can send hello to other peers and nothing else.
+ * The ring key is the CURVE server key that all members of the cluster share. A peer without its secret half binds only
+ * the ipc socket, and can send other peers nothing but a hello.
  */
 #include "core/wire/effect.h"
 #include "core/wire/event.h"
@@ -62,7 +63,8 @@ void transport_reply(struct transport *t, const struct effect_reply *reply);
 void transport_publish(struct transport *t, struct bytes frame);
 void transport_subscribe(struct transport *t, const struct effect_subscribe *s, kith_time now_us);
 
-/* A key that is no longer admitted soon loses its subscription too: the PUB is bound again. */
+/* Allows or forbids a key to subscribe. After a revocation the PUB is soon rebound, which ends that key's
+ * subscription. */
 void transport_admit(struct transport *t, const struct effect_admit *a, kith_time now_us);
 
 /* Makes the route a byte stream, whose frames bypass the state machine (daemon/transfer/bypass.h). Returns false if

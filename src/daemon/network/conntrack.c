@@ -77,6 +77,7 @@ bool conntrack_is_due(const struct network_plan *before, const struct network_pl
 {
     struct arena mem = {0};
     struct addresses had = backends_of(before, &mem), has = backends_of(plan, &mem);
+    /* `block` is this host's subnet; 0 means that no plan was in effect. */
     bool due = !before->block;
 
     for (uint32_t i = 0; i < had.n && !due; i++)

@@ -13,7 +13,8 @@
  */
 #include "core/wire/gen/network.h"
 
-/* Whether the change from one plan to the next can leave such entries. */
+/* Whether the change from one plan (the desired network configuration of this host) to the next can leave such
+ * entries. */
 bool conntrack_is_due(const struct network_plan *before, const struct network_plan *plan);
 void conntrack_sweep(const struct network_plan *plan);
 

@@ -1,8 +1,9 @@
 #ifndef KITH_DAEMON_FIREWALL_H
 #define KITH_DAEMON_FIREWALL_H
 /*
- * Keeps the nftables table of this host (core/network/ruleset.h) equal to the plan. It normally applies only
- * differences. It loads the whole table the first time, after an error, and when another program has changed it.
+ * Keeps the nftables table of this host (core/network/ruleset.h) equal to the plan, the desired network configuration.
+ * It normally applies only differences. It loads the whole table the first time, after an error, and when another
+ * program has changed it.
  *
  * An accept in one table does not override a drop in another. So where iptables filters forwarded or incoming packets,
  * as with Docker and ufw, rules for Kith's links are inserted there too.
@@ -26,7 +27,8 @@ struct firewall {
 void firewall_init(struct firewall *f);
 void firewall_deinit(struct firewall *f); /* leaves the table */
 
-/* 0, or 1 with the cause and the remedy in *why. */
+/* Updates the table. `no_forward` names the links that did not forward packets before Kith enabled IP forwarding.
+ * Returns 0, or 1 with the cause and the remedy in *why. */
 int firewall_apply(struct firewall *f, const struct network_plan *plan, const struct bytes *closed,
                    uint32_t closed_n, struct buf *why);
 /* Call when watch.fd is readable. Clears `intact` if another program changed the table. */

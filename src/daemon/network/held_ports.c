@@ -43,7 +43,8 @@ static int reserve_port(const struct host_port *at)
     return -1;
 }
 
-/* As reserve_port(). Taking the port of an sshd that is only restarting would lock the administrator out of the host. */
+/* Like reserve_port(), but fails for port 22 if another program had it within SSH_RESERVED_US. Taking the port of an
+ * sshd that is only restarting would lock the administrator out of the host. */
 static int hold_unless_reserved(struct held_ports *h, const struct host_port *at)
 {
     int fd = reserve_port(at);

@@ -21,7 +21,7 @@ struct network_actor {
     zsock_t *pipe;
     struct arena mem;
     struct job *job; /* has the newest plan; NULL: none yet */
-    /* The loaded plan, without ports that other programs use; in served_mem. */
+    /* The loaded plan, without ports that other programs use; in applied_mem. */
     struct network_plan served;
     struct arena served_mem;
     struct buf reported; /* the last status, encoded */
@@ -30,7 +30,7 @@ struct network_actor {
     struct tunnel tunnel;
     struct held_ports ports;
     bool review;          /* links and routes have to be checked */
-    struct buf collision; /* describes a route that collided with the range at the last review */
+    struct buf collision; /* describes a route that collided with the range at the last check */
     uint32_t mtu;
     kith_time due_us, review_us;
 };

@@ -1,10 +1,12 @@
 #ifndef KITH_DAEMON_NETWORK_ACTOR_H
 #define KITH_DAEMON_NETWORK_ACTOR_H
 /*
- * The thread that makes this host's kernel match the plan of the private networks. It exists from the first plan on.
- * Of plans that queue up it applies only the newest. It repairs what other programs delete, and retries what failed.
+ * The thread that makes this host's kernel match the plan: the desired configuration of the containers' private
+ * networks. The plan's `range` is the cluster's private address range, and its `block` is this host's subnet of that
+ * range, or 0 for none.
  *
- * Everything stays in place when kithd exits, so containers keep their connections.
+ * The thread starts with the first plan. If plans queue up, it applies only the newest. It repairs what other programs
+ * delete, and retries what failed. Everything stays in place when kithd exits, so containers keep their connections.
  *
  * Takes jobs (actor_message.h): EFFECT_NETWORK. Sends reports: EVENT_NETWORK, after each plan and when the result
  * changes.

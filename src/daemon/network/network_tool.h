@@ -1,6 +1,6 @@
 #ifndef KITH_DAEMON_NETWORK_TOOL_H
 #define KITH_DAEMON_NETWORK_TOOL_H
-/* Runs nft, iptables, wireguard-go or `haproxy -c`, and waits for it. */
+/* Runs an external program, such as nft, iptables, wireguard-go or `haproxy -c`, and waits for it. */
 #include "lib/base/arena.h"
 #include "lib/base/buf.h"
 

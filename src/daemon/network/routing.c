@@ -181,7 +181,8 @@ static struct netdev_route own_block(const struct routing *r)
     return (struct netdev_route){.to = r->setup.block, .bits = BLOCK_SIZE_BITS};
 }
 
-/* Returns whether a link has appeared that may belong to another container engine. */
+/* Deletes Kith's links, the block's route and the routing rules. Returns whether a link has appeared that may belong
+ * to another container engine. */
 static bool remove_block(struct routing *r)
 {
     struct if_nameindex *links = if_nameindex();

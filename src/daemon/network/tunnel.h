@@ -24,7 +24,8 @@ struct tunnel {
 void tunnel_init(struct tunnel *t, const char *dir, const struct ulid *node);
 void tunnel_deinit(struct tunnel *t); /* leaves the link */
 
-/* Call before the nftables table changes. Removes the peers that no longer hold their block. */
+/* Call before the nftables table changes. Removes the peers that no longer have their block (a host's subnet of the
+ * private range) in `plan`, the desired network configuration. */
 void tunnel_prune(struct tunnel *t, const struct network_plan *plan);
 /* Call after the table has changed. Creates and configures the link, and adds peers. Returns 0, or 1 with the cause
  * and the remedy in *why. */

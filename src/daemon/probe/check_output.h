@@ -14,7 +14,7 @@ struct check_output {
     size_t len;
 };
 
-/* Initializes *p, and fills `fds` with the program's stdin, stdout and stderr. After spawning the program, close
+/* Initializes *out, and fills `fds` with the program's stdin, stdout and stderr. After spawning the program, close
  * them with check_output_close_child_fds(). Returns 0, or 1 with errno set. */
 int check_output_open(struct check_output *p, int fds[3]);
 void check_output_close_child_fds(const int fds[3]);

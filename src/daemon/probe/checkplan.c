@@ -133,8 +133,9 @@ static void build_grpc_call(const struct checkplan *p, struct http_call *q, stru
     q->http2 = true;
 }
 
-/* The state machine has validated a literal address in the target (checkrun.h), but cannot know what a name resolves
- * to. */
+/* Whether the check may connect to a link-local address: only with --check-other-hosts (`elsewhere`), or if the
+ * target is literally such an address. The state machine has validated a literal address (checkrun.h), but cannot
+ * know what a name resolves to. */
 static bool may_be_link_local(const struct checkplan *p)
 {
     struct checktarget target;

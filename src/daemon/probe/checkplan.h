@@ -14,7 +14,8 @@
 
 #define CHECKPLAN_HOPS 10u
 
-/* The state of a running check. Zero it and set `effect` before checkplan_start(). */
+/* The state of a running check. Its plan, effect->plan, is the check's definition: kind, target and options. Zero
+ * the struct and set `effect` before checkplan_start(). */
 struct checkplan {
     const struct effect_check *effect;
     char *redirect_url;   /* the last redirect's target; owned */

@@ -37,8 +37,9 @@ struct check {
     pid_t pid;         /* exec: kith-run's pid; 0 once reaped */
     kith_time kill_us; /* exec: when to SIGKILL kith-run; KITH_NEVER: not scheduled */
     struct check_output output;
-    void *request;         /* http */
-    struct checkplan plan; /* only for the check of a registration */
+    void *request; /* http */
+    /* Only for the check of a registration (a service registered through the API). */
+    struct checkplan plan;
     bool reported, refused, warning;
 };
 

@@ -79,7 +79,7 @@ static void segments_deinit(struct segments *p)
     buf_deinit(&p->text);
 }
 
-/* Reads `len` bytes into p->text, or fewer at the end of the file. Returns 0 or -errno. */
+/* Reads `len` bytes into segs->text, or fewer at the end of the file. Returns 0 or -errno. */
 static int read_at(struct segments *p, const struct segment *segment, uint64_t offset, size_t len)
 {
     int fd = open(segment_path(p, segment), O_RDONLY | O_CLOEXEC), r = fd < 0 ? -errno : 0;
@@ -127,8 +127,8 @@ static bool pop_last_line(struct bytes *rest, struct bytes *ret)
     return true;
 }
 
-/* Parses a segment's last complete line; *ret points into p->text. Returns 0, -errno, or 1 if there is no such line
- * or it is not an audit line. */
+/* Parses a segment's last complete line; *ret points into segs->text. Returns 0, -errno, or 1 if there is no such
+ * line or it is not an audit line. */
 static int read_last_line(struct segments *p, const struct segment *segment, struct audit_line *ret)
 {
     int r = read_before(p, segment, segment->bytes, 2 * (size_t)AUDIT_LINE_MAX);

@@ -1,10 +1,12 @@
 #ifndef KITH_STORE_LOOKUP_FILE_H
 #define KITH_STORE_LOOKUP_FILE_H
 /*
- * The daemon's lookup directory, with the file `services` (lookup_format.h), of which the daemon is the only writer.
- * This module decides when to replace the file with a larger one, and which rows really changed.
+ * Writes the lookup file `services` (lookup_format.h), which applications on this host map to find service endpoints.
+ * The daemon is the only writer. This module decides when to replace the file with a larger one, and which rows really
+ * changed.
  *
- * Rows that are the same as in the previous run's file keep their index, so a restart wakes no watcher.
+ * Each row has a stamp: a version number taken from the counter `index`. Rows that are the same as in the previous
+ * run's file keep their stamp, so watchers see no change after a restart.
  *
  * The file is derived and not synced. It can be deleted at any time, and the next start recreates it.
  *
