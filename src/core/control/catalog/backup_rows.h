@@ -12,14 +12,14 @@
 #include "lib/base/backup_target.h"
 
 #define BACKUP_PARTS_MAX (BACKUP_VOLUMES_MAX + 1)
-#define BACKUP_STATUS    's' /* the first byte of a key */
+#define BACKUP_STATUS    's' /* the first byte of a row's key, like BACKUP_REQUEST */
 #define BACKUP_REQUEST   'r'
 #define BACKUP_ACCEPT_MS (60 * 1000) /* a request expires after this time */
 /* A restore is cancelled if its host cannot reach the client's host for this long before the download completes. */
 #define BACKUP_CLIENT_TIMEOUT (10 * KITH_SEC)
 #define BACKUP_GRACE_MS       (5 * 60 * 1000)
 
-/* Returns whether the service's slots have persistent data directories. Only those have a lineage. */
+/* Returns whether the service's slots have persistent data directories. */
 bool backup_has_directory(const struct service_spec *spec);
 
 /* Lists the distinct writable named volumes, at most BACKUP_PARTS_MAX. Returns their number. */

@@ -26,6 +26,9 @@
 #include "lib/base/ulid_index.h"
 #include "lib/graph/graph.h"
 
+/* Terms: a slot is one position of a service to fill. A placement assigns a slot to a host, and an instance is the
+ * process or container that runs in it. A service's coordinator is the host that writes its placements. Lookups are
+ * the service discovery data that this host publishes to its applications. */
 struct lost;
 
 /* A service's use of a name: as its own name, as a dependency, or in an affinity rule (affinity.h). */

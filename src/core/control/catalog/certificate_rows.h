@@ -18,6 +18,7 @@
 enum certificate_source {
     CERTIFICATE_NONE,
     CERTIFICATE_ACCOUNT, /* the account key is claimed and stored like a certificate */
+    /* Supplied by the user in a secret, or ordered with the ACME HTTP or DNS challenge. */
     CERTIFICATE_SECRET,
     CERTIFICATE_HTTP,
     CERTIFICATE_DNS,

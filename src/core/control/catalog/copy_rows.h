@@ -3,9 +3,12 @@
 /*
  * The cluster state about standby copies of named volumes.
  *
- * The volumes of a group with copies are one subvolume in the pool of their home host, so that one snapshot captures
- * all of them at one instant. They form a copy set. The table of volumes names its home and its standbys. Table copy
- * records which snapshot each host has. The home publishes each new snapshot there, and the standbys fetch it.
+ * A volume's home is the host that has its live data, and its standbys are the hosts that keep copies. Volumes that are
+ * used together (a group, see volumes.h) form a copy set: one subvolume in the home's storage pool, so that one
+ * snapshot captures all of them at one instant. A failover starts a new generation of the set.
+ *
+ * The table of volumes names a set's home and standbys. Table copy records which snapshot each host has. The home
+ * publishes each new snapshot there, and the standbys fetch it.
  */
 #include "core/control/catalog/volumes.h"
 #include "core/wire/gen/copy.h"
@@ -44,7 +47,7 @@ bool copy_is_in_history(const struct volume *v, const struct copy_snapshot *snap
 /* Like copy_row_of(), but caps the time of a snapshot outside that history at the start of the current generation. */
 struct copy_row copy_row_for(const struct state *state, const struct ulid *node,
                              const struct volume *v, struct arena *mem);
-/* `home` is the row of the set's home. */
+/* Returns whether the snapshot predates the last restore. `home` is the row of the set's home. */
 static inline bool copy_is_before_restore(const struct copy_row *home,
                                           const struct copy_snapshot *snapshot)
 {
@@ -69,6 +72,7 @@ struct copies_spec copy_policy_of(const struct catalog *c, const struct volume_g
 struct ulid copy_lease_id(const struct ulid *node);
 /* Returns a host's write lease, or NULL if it never had one. */
 const struct observed_lease *copy_lease_of(const struct catalog *c, const struct ulid *node);
+/* Returns the fencing token of the host's write lease, or 0 if it never had a lease. */
 uint64_t copy_fence_of(const struct catalog *c, const struct ulid *node);
 
 #endif

@@ -1,7 +1,8 @@
 #ifndef KITH_CONTROL_COPY_STATUS_H
 #define KITH_CONTROL_COPY_STATUS_H
 /* Evaluates how well a volume's standby copies protect it (copy_rows.h). Failover and all status output use this
- * module. */
+ * module. The home is the host with the live data, a standby keeps a copy, and a set is the volumes that are copied
+ * together. */
 #include "core/control/catalog/copy_rows.h"
 #include "core/state/turn.h"
 

@@ -1,10 +1,13 @@
 #ifndef KITH_CONTROL_FLAG_ROWS_H
 #define KITH_CONTROL_FLAG_ROWS_H
 /*
- * Feature flags as rows of table flag, and as this host's readers receive them.
+ * Feature flags as rows of table flag, and as this host's readers receive them. A canary is a gradual rollout or an
+ * experiment of a flag, and ROUND is its id.
  *
- *   flag/NAME          the definition; of two concurrent writes, the later one wins
- *   trial/NAME/ROUND   the progress of its rollout or experiment; the further one wins, and a withdrawal beats both
+ * The row flag/NAME is the definition. Of two concurrent writes, the later wins.
+ *
+ * The row trial/NAME/ROUND is the progress of a canary. Of two concurrent writes, the more advanced wins, and a
+ * withdrawal beats both.
  *
  * A canary whose row has not arrived applies to no user, so a joining host never shows a withdrawn value.
  */
@@ -40,7 +43,7 @@ void flag_rows_touch(struct lookup_changes *l, struct bytes name);
 void flag_rows_touch_all(struct lookup_changes *l, const struct state *state);
 /* Returns whether a name queued in lookup_changes.h denotes a flag. */
 bool flag_rows_is_flag(struct bytes name);
-/* `host` is this host's name. */
+/* Builds the lookup entry of the flag whose queued name is in ret->name. `host` is this host's name. */
 void flag_rows_fill(const struct state *state, struct bytes host, struct lookup_service *ret,
                     struct arena *mem);
 

@@ -28,6 +28,7 @@ struct ingress_route {
     struct bytes path; /* without trailing slashes, so empty for / */
 };
 
+/* A service's request for one route. `name_claim` and `path_claim` are ULIDs, so the lower is the older. */
 struct ingress_claim {
     const struct service *service;
     struct ingress_route route;
@@ -67,7 +68,7 @@ const struct ingress_claim *ingress_claims_winner(const struct catalog *c, const
 /* Iterates over the names that get requests, returning one claim for each. Pass NULL to start. */
 const struct ingress_claim *ingress_claims_next_name(const struct catalog *c,
                                                      const struct ingress_claim *after);
-/* Returns that claim for one normalized name. */
+/* Returns the first claim on this normalized name, unless an older wildcard takes its requests. */
 const struct ingress_claim *ingress_claims_find_name(const struct catalog *c, struct bytes name);
 /* Returns the next claim after `after` that shares its name. */
 const struct ingress_claim *ingress_claims_next_sharer(const struct catalog *c,

@@ -51,9 +51,15 @@ struct instance {
     uint16_t spec_at, slot_at;
     uint8_t slot_len, ports_n;
     uint8_t state; /* an enum instance_state */
-    /* Copies of the instance_row fields with these names (proto/service.toml). */
+    /*
+     * Copied from the row.
+     * `given_up`: its host is leaving, so the slot is to be placed elsewhere.
+     * `yields`: another instance keeps the slot, and this instance is about to stop.
+     * `young`: it has no health check, and has not been up for min_up yet.
+     * `renews`: an updated instance of the slot is replacing it.
+     */
     bool given_up : 1, yields : 1, young : 1, renews : 1;
-    /* Exited on its own and is not restarted; likewise, with status 0. */
+    /* `done`: exited on its own and is not restarted. `succeeded`: done, with exit status 0. */
     bool done : 1, succeeded : 1;
     uint8_t unconfirmed : 1; /* local state; see catalog_set_unconfirmed() */
     uint8_t lingering : 1;   /* local state; see catalog_set_lingering() */

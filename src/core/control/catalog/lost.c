@@ -117,7 +117,8 @@ bool lost_pop_returned(struct lost *l, kith_time now_us, kith_time *at_us, struc
     return false;
 }
 
-/* Uses the clock of the host that wrote the verdict. A time in the future is treated as now. */
+/* Returns when the host was declared dead, by the clock of the host that wrote that verdict. A time in the future is
+ * treated as now. */
 static kith_time time_of_loss(const struct turn *t, const struct ulid *node)
 {
     const struct row *row = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(node));

@@ -13,7 +13,7 @@
 #include "core/state/turn.h"
 #include "lib/base/tree.h"
 
-#define LOST_TIMEOUT        (500 * KITH_MS) /* connect timeout */
+#define LOST_TIMEOUT        (500 * KITH_MS)
 #define LOST_PROBE_INTERVAL (1 * KITH_SEC)
 #define LOST_RESULT_TTL     (10 * KITH_SEC) /* a result that is not queried for this long is dropped */
 #define LOST_PROBES_MAX     4096u
@@ -32,6 +32,7 @@ enum port_reach {
     REACH_NO_RESPONSE,
 };
 
+/* A member that was declared dead and may return. */
 struct lost_host {
     struct ulid id;
     kith_time lost_us;
@@ -75,11 +76,11 @@ struct lost { /* zero-initialize before use */
     kith_time last_return_us; /* when a lost host last came back; 0 if never */
     struct knock_tree probes;
     uint32_t probes_n;
-    uint64_t last_number; /* the last probe id issued */
+    uint64_t last_number;
 };
 
 void lost_deinit(struct lost *l);
-/* Call at start, once members are loaded. Dead members count as lost since the time of their verdict. */
+/* Call at start, once members are loaded. Dead members count as lost since they were declared dead. */
 void lost_start(struct lost *l, const struct members *members, const struct turn *t);
 /* Call when a member has changed. */
 void lost_member(struct lost *l, const struct members *members, const struct ulid *node,

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_REALM_ROWS_H
 #define KITH_CONTROL_REALM_ROWS_H
 /*
- * The rows of table realm: the services and keys that this cluster shares with another one. One of the two is active
- * (core/control/federation/standby/realms.h). While this cluster is not, the realm's services are stopped regardless of
- * their rows, and its keys are read-only.
+ * The rows of table realm. A realm is a set of services and keys that this cluster shares with another cluster. It is
+ * active in one of the two, and on standby in the other (core/control/federation/standby/realms.h). While it is on
+ * standby here, its services are stopped regardless of their rows, and its keys are read-only.
  */
 #include "core/state/state.h"
 #include "core/wire/gen/bridge.h"

@@ -10,8 +10,9 @@
 #include "core/wire/gen/service.h"
 #include "lib/base/arena.h"
 
-/* Returns NULL, or why the service cannot be isolated. *ret borrows from `source` and `mem`. Its name ends with a
- * part of `id`, because the name of an earlier drill would bind it to data that is being deleted. */
+/* Builds the scratch service's specification. Returns NULL, or why the service cannot be isolated. *ret borrows from
+ * `source` and `mem`. Its name ends with a part of `id`, because the name of an earlier drill would bind it to data
+ * that is being deleted. */
 const char *restore_drill_spec(struct service_spec *ret, const struct service_spec *source,
                                const struct ulid *id, struct arena *mem);
 /* Returns false if no scratch service can have this name. */

@@ -123,7 +123,7 @@ static bool ranks_before(const struct instance *a, const struct instance *b)
         return healthy_a;
     int64_t ms_a = instance_started_ms(a), ms_b = instance_started_ms(b);
 
-    /* A third version has arrived, and the second one serves. */
+    /* Both are being replaced by a newer version, so keep the more recent instance, which is serving. */
     if (a->renews && b->renews && ms_a != ms_b)
         return ms_a > ms_b;
     return ms_a != ms_b ? ms_a < ms_b : ulid_compare(instance_id(a), instance_id(b)) < 0;

@@ -43,9 +43,9 @@ bool service_succeeded(const struct service *s);
  * since. */
 bool placement_is_responding(const struct catalog *c, const struct placement *p);
 
-/* Returns whether the instance is healthy and is the one that clients of its slot should use. That is the placed
- * instance. While that one is unhealthy, or has no check and has not been up for min_up, the best other instance
- * serves, so clients switch only once. */
+/* Returns whether the instance is healthy and clients of its slot should use it. Normally they use the placed
+ * instance. While the placed instance is unhealthy, or is `young` (has no check and has not been up for min_up), the
+ * best other instance serves, so clients switch only once. */
 bool instance_is_serving(const struct catalog *c, const struct instance *i);
 
 /* Chooses the instance to keep among those of a slot that run on live hosts and are not stopping. Those marked

@@ -3,9 +3,9 @@
 /*
  * The cluster state about snapshots of named volumes. storage/snapshot_home.h takes and restores them.
  *
- * A snapshot contains all volumes of a copy set (copy_rows.h), and stays on the host that took it. That host's row
- * lists its snapshots. The home's row also records which version of each service may use the data; no other version
- * starts.
+ * A snapshot contains all volumes of a copy set (volumes that are captured together, see copy_rows.h), and stays on the
+ * host that took it. That host's row lists its snapshots. The row of the home, the host with the live data, also
+ * records which version of each service may use the data; no other version starts.
  */
 #include "core/control/catalog/catalog.h"
 #include "core/wire/gen/snapshot.h"

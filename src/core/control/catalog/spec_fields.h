@@ -23,7 +23,8 @@ typedef bool spec_visitor(void *arg, const struct spec_value *value);
  * visitor stopped the walk. The visitor may change `*text` only in a specification that the caller owns entirely. */
 bool spec_walk(const struct service_spec *spec, spec_visitor *visit, void *arg);
 
-/* The same, but only the strings whose `names` is among `kinds`, a union of SPEC_NAMES(). */
+/* Like spec_walk(), but visits only the strings that refer to certain kinds of object (wire_rule.names). `kinds` is
+ * a union of SPEC_NAMES(). */
 bool spec_walk_names(const struct service_spec *spec, unsigned kinds, spec_visitor *visit,
                      void *arg);
 

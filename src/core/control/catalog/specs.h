@@ -8,6 +8,7 @@
 #include "core/state/content.h"
 #include "core/wire/gen/service.h"
 
+/* The cache is keyed by struct content, which is the reference-counted storage of a row. */
 struct specs;
 
 struct specs *specs_new(void);

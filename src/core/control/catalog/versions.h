@@ -7,7 +7,8 @@
 #include "core/state/state.h"
 #include "core/wire/gen/service.h"
 
-/* Reads the verdict on a version. Returns false if there is none yet. *ret borrows from the state and `mem`. */
+/* Reads the verdict on a version, which marks it good or bad. Returns false if there is none yet. *ret borrows from
+ * the state and `mem`. */
 bool version_verdict(const struct state *state, const struct ulid *service, const struct ulid *spec,
                      struct version_row *ret, struct arena *mem);
 /* The instance whose failure caused a rollback. Its log outlasts its row. */

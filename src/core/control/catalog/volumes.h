@@ -3,9 +3,9 @@
 /*
  * The named volumes of the cluster, and which services mount them.
  *
- * A volume is one directory on one host, its home. Everything that mounts it runs there. Volumes that one service
- * mounts are tied: they have the same home and move together, and so do those tied to them in turn. So are the volumes
- * of one copy set (copy_rows.h). All that are tied are a group.
+ * A volume is one directory on one host, its home. Everything that mounts it runs there. Two volumes are tied if one
+ * service mounts both, or if they are in the same copy set (copy_rows.h). A group is all volumes that are tied directly
+ * or transitively. They have the same home and move together.
  *
  * All volumes are in one row of table decision, which a majority of the voters replaces as a whole
  * (storage/volume_draft.h). So a group changes atomically, and no two hosts are ever granted the same volume. Using a
@@ -61,6 +61,7 @@ static inline bool volume_is_converting(const struct volume *v)
     return v->state == VOLUME_STATE_CONVERTING || v->state == VOLUME_STATE_SWITCHING;
 }
 
+/* Returns whether the volume belongs to a copy set, and so is stored in its home's snapshot pool. */
 static inline bool volume_is_pooled(const struct volume *v)
 {
     return !ulid_is_zero(&v->pool.set) && v->state != VOLUME_STATE_REMOVING;

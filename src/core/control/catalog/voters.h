@@ -41,7 +41,7 @@ struct voters {      /* all zeros means that there is no set */
 void voters_row(struct voters *v, const struct row *row);
 /* Returns the node's index in the set, or v->n if it is not listed. */
 uint32_t voters_find(const struct voters *v, const struct ulid *node);
-/* FIRST_START_OVER once there is a set. */
+/* Returns the progress of a host that started with empty state. It is FIRST_START_OVER once there is a voter set. */
 enum first_start_stage voters_stage(const struct catalog *c);
 /* Returns whether the node can vote. */
 bool voters_can_vote(const struct catalog *c, const struct ulid *node);

@@ -221,6 +221,7 @@ static bool simulate_step(struct draft *r, struct dry_run *run, const struct bat
                    BYTES_ARG(text));
         return false;
     }
+    /* `lasting` is the reason why a command cannot be undone. */
     if (step.lasting.len && row->batch.steps_n > 1) {
         buf_printf(&r->text,
                    "nothing was done, since %s could not be undone (" BYTES_FMT

@@ -73,7 +73,7 @@ static void apply_all(struct draft *r, const struct apply *request)
     }
 }
 
-/* Returns false, with the reason in r->text, if one of the service names is unavailable. */
+/* Returns false, with the reason in cmd->text, if one of the service names is unavailable. */
 static bool are_names_available(struct draft *r, const struct apply *request)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {

@@ -11,7 +11,8 @@
 #define COMMANDS_LIMIT 50u
 #define EVENT_KEY_LEN  36 /* Node id, command id, event number. */
 
-/* Decodes one history entry. Returns false if the row is invalid or belongs to another command. */
+/* Decodes one history entry. On the wire, an entry is a command_step, while a step of a batch is a command_part.
+ * Returns false if the row is invalid or belongs to another command. */
 static bool read_step(const struct context *c, const struct row *row, const struct ulid *command,
                       struct command_step *ret, struct arena *mem)
 {

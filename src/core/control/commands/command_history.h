@@ -15,6 +15,7 @@ bool command_read_info(const struct context *c, const struct state *state, const
 /* Returns the reason that was recorded with the command's current state. */
 struct bytes command_state_reason(const struct command_info *info);
 
+/* Handles a get_commands request. */
 void answer_commands(struct context *c, struct turn *t, const struct incoming *in);
 
 #endif

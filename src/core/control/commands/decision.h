@@ -1,15 +1,16 @@
 #ifndef KITH_CONTROL_DECISION_H
 #define KITH_CONTROL_DECISION_H
 /*
- * The single row of table decision, which makes the steps of batches take effect atomically and exactly once.
+ * The row DECISION_KEY of table decision, which makes the steps of batches take effect atomically and exactly once.
  *
- * The executor writes nothing itself. It proposes the next number of this row, with the records that the steps wrote in
- * a dry run and the resulting progress of each batch. A majority of the voters accepts one row for each number
- * (kv/paxos/proposer.h). A host that receives the row merges all of its records in one step. So an executor that dies
- * at any point, or is only considered dead, has either decided or not, and the row shows its successor which.
+ * The executor, the host that runs batches (executor.h), writes nothing itself. It proposes the next version of this
+ * row, with the records (encoded rows) that the steps wrote in a dry run and the resulting progress of each batch. A
+ * majority of the voters accepts one row for each sequence number (kv/paxos/proposer.h). A host that receives the row
+ * merges all of its records in one step. So if an executor dies at any point, or is only considered dead, the row shows
+ * its successor whether a step took effect.
  *
- * Records keep the timestamps of their decision, so one that arrives late overwrites nothing newer. Another row always
- * follows and omits them, so they cannot restore what is deleted later.
+ * Records keep the timestamps of their decision, so a late record overwrites nothing newer. Another decision always
+ * follows and omits the records, so they cannot restore rows that are deleted later.
  */
 #include "core/control/common/context.h"
 #include "core/wire/gen/batch.h"

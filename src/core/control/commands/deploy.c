@@ -292,7 +292,8 @@ static bool prepare_deployment(const struct preparation *p, const struct apply *
            may_remove(&p->c->catalog, p->who, d->stack, p->deploy->orphans, p->mem, &p->err->text);
 }
 
-/* Depth first through depends_on, among the services of the request. marks[k]: 1 while k is visited, then 2. */
+/* Searches depth first through depends_on, among the services of the request. visited[k] is 1 while service k is on
+ * the search path, then 2. */
 static bool has_no_cycle(const struct preparation *p, const struct apply *request, uint32_t k,
                          uint8_t *marks)
 {
@@ -456,7 +457,8 @@ static void bind_slots_to_data(struct draft *r, const struct ulid *id,
         struct placement_row *slot = &slots[parse_slot(data.slot, spec->count)];
 
         memcpy(lineage.b, row.key.data + sizeof(lineage.b), sizeof(lineage.b));
-        if (ulid_compare(&lineage, &slot->data) > 0) { /* The newest lineage wins. */
+        /* A lineage is the ULID of one history of a slot's data. The newest wins. */
+        if (ulid_compare(&lineage, &slot->data) > 0) {
             *slot = (struct placement_row){.cause = r->id, .data = lineage};
             memcpy(slot->data_node.b, row.key.data, sizeof(slot->data_node.b));
         }

@@ -12,6 +12,8 @@
 #include "core/control/stacks/bundles.h"
 #include "core/control/stacks/stack_rows.h"
 
+/* A stack is a named group of services that are deployed together. A bundle holds a service's environment, arguments
+ * and secrets, and is sealed (encrypted) with the stack's key. */
 struct deploy {
     struct apply request;     /* with the stacks' ids, data names and sealed bundles filled in */
     struct stack_row *stacks; /* The rows to write; the deployment's stack is first. */

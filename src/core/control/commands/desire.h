@@ -19,7 +19,7 @@ void desire_create(struct draft *r, const struct service_spec *spec, const struc
 
 /* Deletes the service's rows as `force` does, even if other services need it. */
 void desire_remove_now(struct draft *r, const struct service *s);
-/* Stops or removes a service, and with `cascade` its dependents. Returns false, with the reason in r->text, if
+/* Stops or removes a service, and with `cascade` its dependents. Returns false, with the reason in cmd->text, if
  * dependents prevent that. */
 bool desire_stop_or_remove(struct draft *r, const struct service *s, const struct change *request);
 /* Applies `force` and `purge` to a name or id that has no valid service. Returns false if there is nothing to

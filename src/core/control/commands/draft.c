@@ -163,6 +163,8 @@ void draft_event(struct context *c, struct turn *t, const struct ulid *command, 
     buf_deinit(&value);
 }
 
+/* Writes the command's row and its first history event. The row's `lasting` is the reason why the command cannot be
+ * undone. */
 static void write_command(struct draft *r)
 {
     struct command_row row = {

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_DRAFT_H
 #define KITH_CONTROL_DRAFT_H
 /*
- * A command during its execution: its record, and the rows that it writes. All of it goes into the step's batch after
- * validation is complete.
+ * A draft is a command during its execution: its record, and the rows that it writes. Rows are written only after
+ * validation is complete, and are stored together in one batch.
  */
 #include "core/control/commands/altered.h"
 #include "core/control/commands/command.h"
@@ -42,7 +42,7 @@ void draft_begin(struct draft *r, struct control *c, struct turn *t, const struc
 void draft_deinit(struct draft *r);
 void draft_arg(struct draft *r, const char *name, struct bytes value);
 void draft_service(struct draft *r, const struct ulid *id);
-/* Appends a phrase such as "created web" to r->text. */
+/* Appends a phrase such as "created web" to cmd->text. */
 void draft_report(struct draft *r, const char *what, struct bytes name);
 /* These write rows on behalf of the command. Changes of the service row and the count are recorded for undo. */
 void draft_put_service(struct draft *r, const struct ulid *id, const struct service_row *row);
@@ -57,10 +57,10 @@ void draft_put_name(struct draft *r, struct bytes name, const struct ulid *id, b
 bool draft_verdict(const struct state *state, const struct ulid *id, struct arena *mem,
                    struct command_event_row *ret);
 /* Returns false if the command must not be executed. Either this host cannot write now or the id is already known,
- * and the response has been sent; or r->meta requests a skip, which has been recorded. */
+ * and the response has been sent; or cmd->meta requests a skip, which has been recorded. */
 bool draft_admit(struct draft *r);
 /* Whether the service belongs to a realm that is active in another cluster (catalog/realm_rows.h), and must be
- * changed there. If so, explains that in r->text. */
+ * changed there. If so, explains that in cmd->text. */
 bool draft_is_remote(struct draft *r, struct bytes service);
 /* Write the command and its history, and respond once they are stored. */
 void draft_accept(struct draft *r);

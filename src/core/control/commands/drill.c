@@ -53,6 +53,7 @@ static struct service_spec make_drill_spec(const struct participants *set,
     ingress_names_set(&spec.mesh, NULL, 0);
     spec.mesh.path = spec.mesh.certificate = (struct bytes){0};
     spec.mesh.no_redirect = false;
+    /* Export nothing to other clusters. */
     spec.abroad = (struct abroad_spec){0};
     return spec;
 }

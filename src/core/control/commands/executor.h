@@ -17,9 +17,9 @@
 
 struct control;
 
-struct executor {     /* A zeroed struct is valid. */
-    bool idle;        /* no batch is open, and the last decision has no records */
-    kith_time at_us;  /* Time of the next check. */
+struct executor { /* A zeroed struct is valid. */
+    bool idle;    /* no batch is open, and the last decision has no records */
+    kith_time at_us;
     struct ulid last; /* The batch of the last proposal, for round robin. */
 };
 

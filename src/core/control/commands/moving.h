@@ -11,6 +11,7 @@
 
 struct context;
 
+/* These execute or refuse the command, and send the response. `on` is false for an undrain. */
 void moving_move(struct draft *r, const struct change *request);
 void moving_drain(struct draft *r, const struct change *request, bool on);
 

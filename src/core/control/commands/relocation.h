@@ -12,6 +12,8 @@
 #include "core/control/commands/draft.h"
 #include "core/wire/gen/client.h"
 
+/* A stay_row holds the id and time of the command. A lineage is the id of one history of a slot's data, and
+ * identifies its directory. */
 struct control;
 
 #define DROP_DATA_KEEP (30 * 24 * KITH_HOUR)

@@ -8,12 +8,12 @@
  */
 #include "core/control/commands/draft.h"
 
-/* Returns false, with the reason in r->text, if the service cannot have this name. */
+/* Returns false, with the reason in cmd->text, if the service cannot have this name. */
 bool rename_validate(struct draft *r, const struct service *s, struct bytes name);
 void rename_service(struct draft *r, const struct service *s, struct bytes name);
 
 /* Whether a name can be given to `taker`, or to a new service if that is NULL. Returns false, with the reason in
- * r->text, if it is another service's previous name and still in use. */
+ * cmd->text, if it is another service's previous name and still in use. */
 bool rename_is_free(struct draft *r, struct bytes name, const struct service *taker);
 
 /* Applies each specification that refers to a previous name again, with the current name. Sends the response. */

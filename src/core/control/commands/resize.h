@@ -9,7 +9,7 @@
  */
 #include "core/control/commands/draft.h"
 
-/* A value of 0 in the request leaves that resource unchanged. Returns false, with the reason in r->text, if the
+/* A value of 0 in the request leaves that resource unchanged. Returns false, with the reason in cmd->text, if the
  * request is refused. */
 bool resize_service(struct draft *r, const struct service *s, const struct change *request);
 

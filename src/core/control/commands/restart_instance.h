@@ -8,7 +8,7 @@
 
 struct service;
 
-/* Returns true if the caller should accept the command. Otherwise r->text has the reason. */
+/* Returns true if the caller should accept the command. Otherwise cmd->text has the reason. */
 bool restart_instance_in_slot(struct draft *r, const struct service *s,
                               const struct change *request);
 

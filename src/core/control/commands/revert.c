@@ -24,7 +24,8 @@ enum value_state { VALUE_AS_SET, VALUE_REVERTED, VALUE_CHANGED };
 
 /* ---- collecting the changes ---- */
 
-/* Returns false, with the reason in the draft's text, if the command cannot be undone. */
+/* Adds the command's changes to the list. Returns false, with the reason in the draft's text, if the command cannot
+ * be undone. Its row then has the reason in `lasting`. */
 static bool collect_changes(struct reverting *v, const struct command_row *command)
 {
     if (command->lasting.len) {

@@ -82,7 +82,7 @@ bool revise_matches_current(struct draft *r, const struct service *s,
     return revise_same(&current, &other);
 }
 
-/* Returns the newest earlier version that differs from the current one, in r->mem, and its id; NULL if there is
+/* Returns the newest earlier version that differs from the current one, in cmd->mem, and its id; NULL if there is
  * none. */
 static const struct service_spec *find_previous(struct draft *r, const struct service *s,
                                                 struct ulid *ret_id)

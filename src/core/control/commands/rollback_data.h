@@ -4,7 +4,7 @@
 #include "core/control/commands/draft.h"
 
 /* Finds the snapshot that was taken when the version `previous` ended. `next` is that version as it would be applied
- * again. Returns false, with the reason in r->text, if no such snapshot can be restored now. */
+ * again. Returns false, with the reason in cmd->text, if no such snapshot can be restored now. */
 bool rollback_data_find(struct draft *r, const struct service *s, const struct ulid *previous,
                         const struct service_spec *next, struct ulid *ret);
 

@@ -101,6 +101,7 @@ static void claim_ports(const struct spec_claims *claims, const struct service *
     network->publish = ports;
 }
 
+/* Whether the named service is outside the request, and the author has no permission to run it. */
 static bool is_foreign(const struct spec_claims *claims, const struct apply *request,
                        struct bytes name)
 {
@@ -202,7 +203,8 @@ static struct bytes find_rival(const struct catalog *c, const struct apply *requ
     const struct ingress_claim *owner = ingress_claims_owner(c, w->route);
     struct ulid claim = ingress_names_get(&w->spec->mesh, w->index).name_claim;
 
-    /* An owner that is in the request gives the route up, or it would be a neighbour. */
+    /* An owner that is in the request gives the route up. Otherwise the checks for equal routes above would have
+     * matched. */
     if (!owner || spec_claims_requested(request, owner->service->row.name) ||
         (ulid_equal(&owner->name_claim, &claim) && !ingress_route_equal(owner->route, w->route)))
         return (struct bytes){0};

@@ -200,6 +200,7 @@ static bool can_undo(const struct context *c, const struct row *lost)
            table_schema(lost->table)->conflicts == CONFLICTS_UNDOABLE;
 }
 
+/* In conflict_info, `lost` is the overwritten value and `held` is the current value. */
 static void describe_conflict(const struct context *c, const struct turn *t,
                               const struct conflict *from, struct conflict_info *ret,
                               struct arena *mem)

@@ -211,7 +211,8 @@ enum command_state watch_outcome(const struct context *c, const struct state *st
     return ret;
 }
 
-/* Between two crashes an instance reports only that it is starting, or nothing. */
+/* Returns the instance's problem, or an empty string. Between two crashes an instance reports only that it is
+ * starting, or nothing, so this reports its number of exits (`ends`). */
 static struct bytes problem_of(const struct instance_row *status, struct arena *mem)
 {
     bool is_up = status->state == INSTANCE_STATE_RUNNING;

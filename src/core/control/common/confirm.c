@@ -213,7 +213,8 @@ static bool all_live_have(const struct context *c, struct confirmation *w)
     return true;
 }
 
-/* Hosts that left do not count as members, but their votes do: they may be back behind a partition. */
+/* Whether a majority of the voters has confirmed. Voters that left the cluster still count, because they may be back
+ * behind a partition. */
 static bool most_voters_have(const struct context *c, struct confirmation *w)
 {
     uint32_t have = voters_can_vote(&c->catalog, &c->self);

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_CONTEXT_H
 #define KITH_CONTROL_CONTEXT_H
 /*
- * The state that all parts of control share: the catalog, this host's identity, and whether it should keep running.
- * Rows written through the context update the catalog immediately. A part's functions take the part's own state, this
- * context, and the turn.
+ * The state that all parts of control share: the catalog (the decoded rows about services), this host's identity, and
+ * whether it should keep running. Rows written through the context update the catalog immediately. A part's functions
+ * take the part's own state, this context, and the turn (the inputs and outputs for handling one event).
  */
 #include "core/auth/bearer.h"
 #include "core/auth/rolebook.h"
@@ -49,15 +49,15 @@ struct context {
     struct resources allocatable; /* The most that instances may reserve: tally_allocatable(). */
     kith_time started_us;
     int64_t started_ms; /* wall clock */
-    bool has_settled;   /* Control has settled at least once since the start. */
+    bool has_settled;   /* Control has reconciled at least once since the start. */
     bool caught_up;     /* see control_caught_up() */
     bool leaving;
     kith_time leaving_us; /* When `leaving` was set. */
     bool halting; /* The cluster is stopping: the halt row is newer than this daemon's start. */
-    bool dirty;   /* Something changed since control last settled. */
+    bool dirty;   /* Something changed since control last reconciled. */
     /* Like `dirty`, but also for changes that do not affect this host: see context_on_row(). */
     bool dirty_elsewhere;
-    bool keys_dirty; /* Only the consensus on KV keys needs to be settled. */
+    bool keys_dirty; /* Only the consensus on KV keys needs to be reconciled. */
     bool
         locals_steady; /* The local instances depend only on their own slots and services (host.h). */
     kith_time deadline_us; /* Next deadline of all parts except the consensus on keys. */

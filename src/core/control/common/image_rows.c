@@ -54,7 +54,7 @@ static int compare_keys(const void *a, const void *b)
     return memcmp(a, b, KEY_BYTES);
 }
 
-/* `kept` is sorted. */
+/* Deletes this host's rows whose keys are not in `kept`, which is sorted. */
 static void delete_others(struct context *c, struct turn *t, const uint8_t *kept, size_t count)
 {
     struct bytes self = ulid_bytes(&c->self);

@@ -1,10 +1,12 @@
 #ifndef KITH_CONTROL_CHECK_TTL_H
 #define KITH_CONTROL_CHECK_TTL_H
 /*
- * Tracks the TTL checks, and the checks that this host runs (checkrun.h), in the check lists of its registrations
- * (checklist.h): which registration has a given check ID, and when each check is due. A check that is not reported
- * within its TTL becomes critical. One that stays critical for its reap_ms ends its registration. All timers start
- * again when the daemon starts.
+ * Timers for the health checks of this host's registrations (endpoints that clients registered). It covers the entries
+ * of their check lists (checklist.h) that have a TTL or that this host runs (checkrun.h), and maps each check ID to its
+ * registration.
+ *
+ * A check that is not reported within its TTL becomes critical. If a check stays critical for its reap_ms, its
+ * registration is deleted. All timers start again when the daemon starts.
  *
  * A registration with one plain check is not tracked here, and costs only its row (registration.h keeps its timer).
  */

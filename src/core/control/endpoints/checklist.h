@@ -16,6 +16,8 @@
 /* This prefix and the registration's name form the ID of its own check, as in Consul. */
 #define CHECKLIST_OWN "service:"
 
+/* A row with `keep` becomes critical, instead of being deleted, when its TTL expires. A check's `plan` tells this
+ * host how to run the check itself. */
 struct checklist {
     struct endpoint_check *items; /* Capacity CHECKLIST_MAX; IDs are unique. */
     uint32_t n;

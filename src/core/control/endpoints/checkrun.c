@@ -217,7 +217,8 @@ static void write_result(struct endpoint_set *ep, struct context *c, struct turn
     struct registration_row row = *registration_read(r, &mem);
     struct checklist list = checklist_of(&row, &mem);
     struct endpoint_check *check = checklist_find(&list, e->id);
-    /* "exit status 1" has one part, "HTTP GET URL: 503" has two. */
+    /* Keep only the result, since the program's output may contain secrets. The result of a script has one part
+     * ("exit status 1"), and the others have two ("HTTP GET URL: 503"). */
     bool script = !check || !check->plan || check->plan->kind == RUN_KIND_SCRIPT;
     struct bytes result = check_text_result(text, script ? 1 : 2);
     struct bytes output = wire_text_clip(result, ENDPOINT_CHECK_OUTPUT_MAX);

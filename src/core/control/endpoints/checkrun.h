@@ -28,6 +28,8 @@
 #define CHECKRUN_INTERVAL_MIN_MS 1000u
 #define CHECKRUN_LOST            (5 * KITH_SEC) /* After the timeout plus this, the result counts as lost. */
 
+/* A registration is an endpoint that a client registered with this host. A check's plan is its definition: kind,
+ * target, interval and thresholds. */
 struct checkrun_entry;
 struct context;
 struct endpoint_set;

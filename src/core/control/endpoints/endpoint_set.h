@@ -1,7 +1,8 @@
 #ifndef KITH_CONTROL_ENDPOINT_SET_H
 #define KITH_CONTROL_ENDPOINT_SET_H
 /*
- * Everything that can be looked up in addition to the catalog's instances: the interdependent parts of this directory.
+ * The state of service discovery on this host, apart from the catalog's instances. It groups the modules of this
+ * directory, which depend on each other.
  */
 #include "core/control/endpoints/check_ttl.h"
 #include "core/control/endpoints/checkrun.h"

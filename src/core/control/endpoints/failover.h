@@ -32,7 +32,7 @@ struct failover_service;
 struct turn;
 
 struct failover_peer { /* A remote cluster. */
-    struct bytes name; /* The name of its bridge. */
+    struct bytes name; /* The name of its bridge, the link to that cluster. */
     uint32_t rtt_us;   /* UINT32_MAX if unknown. */
     uint32_t free;     /* Free CPU in percent, plus 1; 0 if unknown. */
 };

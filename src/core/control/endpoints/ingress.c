@@ -124,7 +124,8 @@ void ingress_start(struct ingress *in, const struct context *c, bool flags)
     in->manual = flags || (in->upgraded && has_names(c));
 }
 
-/* Exactly half is not enough: of two hosts, the survivor has to stay in service. */
+/* Whether more members are dead than alive. Exactly half is not enough: of two hosts, the survivor has to stay in
+ * service. */
 static bool is_partitioned(const struct members *members)
 {
     size_t dead = 0;

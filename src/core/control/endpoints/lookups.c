@@ -136,6 +136,7 @@ static uint32_t add_instance(const struct endpoint_set *ep, const struct context
     return add_ports(&endpoint, row->ports, row->ports_n, list);
 }
 
+/* The meta value has two numbers: the weight while passing, and the weight while in the warning state. */
 static uint32_t weight_of(const struct registration_row *row)
 {
     struct bytes text = registration_meta(row, LOOKUP_META_WEIGHTS);
@@ -196,7 +197,7 @@ static uint32_t add_registration(const struct endpoint_set *ep, const struct con
     return add_ports(&endpoint, row->ports, row->ports_n, list);
 }
 
-struct sort_key { /* `number` is the original index, which makes the sort stable. */
+struct sort_key { /* `index` is the original position, which makes the sort stable. */
     uint32_t distance_us, number;
 };
 
@@ -465,6 +466,7 @@ void lookups_publish(struct endpoint_set *ep, struct context *c, struct turn *t)
     effect.lookup.mesh_used = l->mesh_used;
     if (l->mesh_used)
         lookups_fill_mesh(ep, c, t, &effect.lookup, &mem);
+    /* `anew` starts a full publication, and `whole` completes it. */
     effect.lookup.anew = l->reset;
     bool all = !more && TREE_EMPTY(&l->changes.members);
     effect.lookup.whole = !l->complete && all;

@@ -52,6 +52,7 @@ static bool is_allow_pending(const struct catalog *c, const struct service_spec 
 
 /* ---- lookups ---- */
 
+/* Removes the ingress names for which another service has the winning claim. */
 static void drop_lost_names(struct mesh_spec *spec, const struct catalog *c,
                             const struct service *s, struct arena *mem)
 {

@@ -2,9 +2,10 @@
 #define KITH_CONTROL_MAINTENANCE_H
 /*
  * Maintenance mode, as in Consul: an instance, a registration or a whole host keeps running but is temporarily not
- * used. A mark is an own row of the responsible host (table maintenance), durable and replicated. Every host shows a
- * marked object as critical, so lookups omit it. A mark never starts, stops or places anything. What a registrant
- * reports in the meantime applies again once the mark is removed.
+ * used. A mark is the row of table maintenance that puts one such object into this mode. The object's host writes it,
+ * and it is durable and replicated. Every host shows a marked object as critical, so lookups omit it. A mark never
+ * starts, stops or places anything. The health that a registrant reports in the meantime applies once the mark is
+ * removed.
  *
  * A mark is deleted with its object. A host has at most MAINTENANCE_MAX marks.
  */

@@ -227,8 +227,8 @@ static const char *keep_checks(struct endpoint_set *ep, struct context *c, const
     return NULL;
 }
 
-/* Builds and validates the row of a request, including its checks. `more` is the number of registrations requested
- * together. */
+/* Builds and validates the row of a request, including its checks. `batch_n` is the number of registrations
+ * requested together. */
 static struct refusal prepare_registration(struct endpoint_set *ep, struct context *c,
                                            const struct turn *t,
                                            const struct register_endpoint *request, uint32_t more,
@@ -278,7 +278,8 @@ static int put_or_renew(struct endpoint_set *ep, struct context *c, struct turn 
     return result;
 }
 
-/* Writes the registration and responds. `what` describes the change in the response. */
+/* Writes the registration and responds. `what` describes the change in the response. The response's `told` lets the
+ * client wait until local lookups show the change. */
 static void registrar_write(struct endpoint_set *ep, struct context *c, struct turn *t,
                             const struct incoming *in, const struct ack *ack, const struct ulid *id,
                             const struct registration_row *row, struct registration *existing,

@@ -92,7 +92,7 @@ static void touch_lookups(struct endpoint_set *ep, const struct registration *r)
                               is_host(r) ? registration_node(r) : registration_id(r));
 }
 
-/* `place` is the position from find_key(). */
+/* `pos` is the position from find_key(). */
 static void index_add(struct registrations *all, struct registration *r,
                       struct sorted_list_pos place)
 {
@@ -284,7 +284,7 @@ static void touch_host(struct endpoint_set *ep, struct context *c, const struct 
     registrations_touch_node(ep, c, node);
 }
 
-/* Removes the previous version of a registration, at `place`. Returns its deadline. */
+/* Removes the previous version of a registration, at `pos`. Returns its deadline. */
 static kith_time remove_old(struct endpoint_set *ep, struct context *c, struct registration *old,
                             struct sorted_list_pos place, bool *ret_lapsed)
 {
@@ -314,7 +314,7 @@ void registrations_on_row(struct endpoint_set *ep, struct context *c, const stru
     kith_time due_us = old ? remove_old(ep, c, old, place, &lapsed) : KITH_NEVER;
 
     if (r && old)
-        (void)find_key(ep, row->key, &place); /* The removal may have invalidated `place`. */
+        (void)find_key(ep, row->key, &place); /* The removal may have invalidated `pos`. */
     if (r) {
         index_add(&ep->registrations, r, place);
         touch_lookups(ep, r);

@@ -78,6 +78,7 @@ static const struct lookup_endpoint *list_unmeshed(const struct lookup_service *
     return list;
 }
 
+/* ret->gates lists the endpoints that the mesh uses instead of those of the lookup entry. */
 bool relayed_mesh(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
                   const struct lookup_service *entry, struct lookup_mesh *ret, struct arena *mem)
 {
@@ -127,6 +128,7 @@ void relayed_fallback(const struct endpoint_set *ep, const struct context *c, co
 {
     struct bytes first = {0};
 
+    /* `abroad` holds the service's cross-cluster settings. */
     if (!spec->abroad.failover_n)
         return;
     list_own(ep, c, ret, mem);

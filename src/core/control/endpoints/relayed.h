@@ -19,6 +19,7 @@ struct relayed_gateway {
     struct bytes host;
 };
 
+/* How to reach one remote cluster. `bridge` is this cluster's name for the link to it. */
 struct relayed_route {
     struct bytes bridge;
     struct ulid cluster;

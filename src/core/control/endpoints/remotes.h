@@ -13,6 +13,7 @@
 
 #define REMOTES_NAME_MAX 64u
 
+/* A bridge is the link to a remote cluster. Its name, such as `eu`, stands for that cluster. */
 struct row;
 
 /* Handles a changed row of table remote or bridge. */
