@@ -372,7 +372,7 @@ int exchange_enable_polling(struct exchange *x)
     return 0;
 }
 
-/* Schedules another poll if the response is unchanged or unsettled. */
+/* Schedules another poll if the response is unchanged or not final. */
 static void schedule_poll(struct exchange *x)
 {
     kith_time interval_us = EXCHANGE_POLL_US + x->hub->pollers * EXCHANGE_POLL_STEP_US;

@@ -1,11 +1,13 @@
 #ifndef KITH_HTTP_EXCHANGE_H
 #define KITH_HTTP_EXCHANGE_H
 /*
- * One request and its response, as handlers see them. A handler does one of three things: it fills in the response; it
- * waits for a resource to change (exchange_blocks()) and is then called again; or it sends a request to the peer
- * (exchange_call()), and a callback turns the reply into the response. A handler never blocks, and keeps all its state
- * in the exchange.
+ * An exchange is one HTTP request and its response, as handlers see them. "The peer" is this daemon's cluster state
+ * machine, which runs in another thread. A resource is anything that a client can wait on, and its index increases with
+ * each change (directory.h).
  *
+ * A handler does one of three things: it fills in the response; it waits for a resource to change
+ * (exchange_await_change()) and is then called again; or it sends a request to the peer (exchange_call()), and a
+ * callback turns the reply into the response. A handler never blocks, and keeps all its state in the exchange.
  * http_auth.h authorizes requests.
  *
  * Below /api the response to a GET has an ETag: its index if it has one, otherwise a hash of its body. A matching
@@ -99,7 +101,7 @@ struct hub { /* state shared by all exchanges; owned by the HTTP thread */
 
 enum exchange_state {
     EXCHANGE_READY,     /* the response can be sent */
-    EXCHANGE_PARKED,    /* waits for a resource to change, or for until_us */
+    EXCHANGE_PARKED,    /* waits for a resource to change, or for deadline_us */
     EXCHANGE_CALLING,   /* waits for the peer */
     EXCHANGE_STREAMING, /* sends x->stream until it ends */
     EXCHANGE_WRITING,   /* yields between the slices of a long response */
@@ -221,7 +223,7 @@ void exchange_handle_reply(struct exchange *x, enum wire_kind kind, struct bytes
 bool exchange_blocks(struct exchange *x, struct resource *r);
 
 /* If the request has `wait`, repeats the handler's call to the peer for that long, while the response's hash equals
- * `index` or the reply callback sets x->unsettled. Returns 0, or 1 after setting an error response. */
+ * `index` or the reply callback sets x->keep_polling. Returns 0, or 1 after setting an error response. */
 int exchange_enable_polling(struct exchange *x);
 
 /* Sends a request to the peer, like a client of its socket. Takes ownership of the encoded `payload`. */

@@ -1,8 +1,9 @@
 #ifndef KITH_HTTP_FEED_H
 #define KITH_HTTP_FEED_H
 /*
- * The HTTP thread's own subscription: one topic, with a lease that it renews while it runs. Messages are passed on as
- * they arrive, and acknowledged to the peer. The subscriptions of clients are in messages.h.
+ * The HTTP thread's own pub/sub subscription: one topic, with a lease that the thread renews. Messages go to a callback
+ * as they arrive, and are acknowledged to the peer (the daemon's cluster thread). The subscriptions of clients are in
+ * messages.h.
  */
 #include "api/http/exchange.h"
 

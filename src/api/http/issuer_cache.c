@@ -15,7 +15,7 @@
 
 struct entry {
     struct entry *next;
-    struct buf name, url, applied; /* from the row; `applied` has its keys */
+    struct buf name, url, applied; /* copied from the issuer's row */
     bool refresh;
     struct buf keys, problem;
     json_t *metadata;

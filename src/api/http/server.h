@@ -60,8 +60,8 @@ const char *server_address(const char *address);
  * 0, or 1 with the reason in *why. */
 int server_listen(struct server *s, const char *address, struct buf *why);
 
-/* Event loop: join the pollset after adding all listeners. Then repeatedly wait for an event or server_deadline(),
- * and call server_run(). */
+/* Call after adding all listeners. The event loop then repeatedly waits for an event or server_deadline(), and calls
+ * server_run(). */
 void server_join(struct server *s, struct pollset *p);
 void server_leave(struct server *s); /* call before the pollset is destroyed */
 kith_time server_deadline(const struct server *s);

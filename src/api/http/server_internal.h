@@ -98,8 +98,8 @@ unsigned server_connections_allowed(void);
 /* Starts libmicrohttpd on a listening socket. Returns NULL on failure. */
 struct MHD_Daemon *server_start(struct server *s, int fd, bool tls);
 
-/* Suspends the connection until a watched resource changes, the peer replies, the client disconnects, or x.until_us
- * is reached. */
+/* Suspends the connection until a watched resource changes, the peer replies, the client disconnects, or
+ * x.deadline_us is reached. */
 void server_suspend(struct server_request *req);
 bool server_is_stopping(const struct server_request *req);
 

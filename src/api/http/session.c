@@ -15,7 +15,6 @@ void session_name(char ret[SESSION_NAME_SIZE], const struct ulid *self)
     snprintf(ret, SESSION_NAME_SIZE, "kith-%s", ulid_text(self).s);
 }
 
-/* In constant time. */
 static bool is_same(struct bytes a, struct bytes b)
 {
     unsigned differ = 0;
@@ -80,7 +79,7 @@ bool session_has_key(struct bytes value, struct bytes key, struct bytes token)
     return same;
 }
 
-/* ---- cookies for API tokens: "HOLDER-SECONDS.MAC" ---- */
+/* ---- cookies for API tokens: "HASH-SECONDS.MAC" ---- */
 
 #define HOLDER_LEN (2 * sizeof(struct key32))
 

@@ -1,11 +1,11 @@
 #ifndef KITH_HTTP_WORKER_H
 #define KITH_HTTP_WORKER_H
 /*
- * Work of a request that would block the HTTP thread, such as parsing a large file or asking a registry. It runs in a
- * thread of its own, at a low priority, which exists only for that time.
+ * Runs work that would block the HTTP thread, such as parsing a large file or querying an image registry. Each piece of
+ * work gets a temporary thread with a low priority.
  *
- * The work has its own data, and must not touch the exchange: the client may go away, and the server may stop, while it
- * runs. The data are destroyed when both the exchange and the thread have ended.
+ * The work has its own data, and must not touch the exchange (the HTTP request): the client may disconnect, and the
+ * server may stop, while the work runs. The data is destroyed when both the exchange and the thread have ended.
  */
 #include "api/http/exchange.h"
 

@@ -292,7 +292,7 @@ static void count_healths(struct directory *d, const struct fingerprint *p, bool
         d->healths[i] += add ? p->healths[i] : UINT64_MAX - p->healths[i] + 1;
 }
 
-/* Takes ownership of `p`, which is NULL if the service was removed. */
+/* Takes ownership of `fp`, which is NULL if the service was removed. */
 static void set_fingerprint(struct directory *d, struct dir_name *n, struct fingerprint *p)
 {
     if (!n->fingerprint && p) {
@@ -545,6 +545,7 @@ static void end_round(struct directory *d)
 
 void directory_apply(struct directory *d, const struct effect_lookup *e)
 {
+    /* `anew` starts a full rebuild, and `whole` completes it. */
     if (e->anew) {
         d->round++;
         d->rebuilding = true;

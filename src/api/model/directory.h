@@ -110,7 +110,7 @@ struct directory {
     bool filtered; /* set when the filter hides something */
     struct resource list, nodes;
     uint64_t number;          /* sequence number of the last applied effect */
-    struct resource progress; /* woken when `number` advances; its index is unused */
+    struct resource progress; /* woken when `applied_seq` advances; its index is unused */
     struct resource any;      /* changes with each service and with the list of nodes */
     struct resource checks[FINGERPRINT_HEALTHS], all_checks;
     struct directory_host host;

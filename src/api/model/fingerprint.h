@@ -24,7 +24,7 @@ struct fingerprint {
     uint32_t healths[FINGERPRINT_HEALTHS]; /* endpoint counts per health state */
     bool checked[FINGERPRINT_HEALTHS]; /* there is a check in that state (endpoint_is_checked()) */
     uint32_t parts_n;
-    struct fingerprint_part parts[]; /* sorted by node; the bytes of `listed` follow */
+    struct fingerprint_part parts[]; /* sorted by node; the bytes of `list_entry` follow */
 };
 
 /* Derives a node id from the name of an external (non-member) host. */

@@ -414,6 +414,7 @@ static void drop_unreported(struct key_cache *s)
 
 void key_cache_apply(struct key_cache *s, const struct effect_keys *e)
 {
+    /* `anew` starts a full snapshot, and `whole` completes it. */
     if (e->anew)
         s->round++;
     for (uint32_t i = 0; i < e->keys_n; i++)

@@ -9,6 +9,7 @@
 
 /* ---- permission checks ---- */
 
+/* Checks whether the subject `who` has the permission `may` on the object `on`. */
 void native_can(struct exchange *x)
 {
     struct ask_may request = {.who = target_get(&x->target, "who")};

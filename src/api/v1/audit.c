@@ -30,6 +30,7 @@ void native_audit(struct exchange *x)
         native_request(x, WIRE_GET_AUDIT, &request, show_page);
 }
 
+/* A head is a signed checkpoint of a host's log. */
 static void show_heads(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct audit_heads heads;

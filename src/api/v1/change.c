@@ -10,7 +10,7 @@
 
 /* ---- commands ---- */
 
-/* A count that is absent would be read as 0, and stop every instance. */
+/* Sends the command. Rejects a scale command without a count, which would be read as 0 and stop every instance. */
 static void send_change(struct exchange *x, const struct change *request)
 {
     json_t *body = native_body(x);
@@ -148,6 +148,7 @@ void native_rebalance(struct exchange *x)
     native_request(x, WIRE_CHANGE, &request, native_accepted);
 }
 
+/* The path names a service and a lineage, the id of one of its data directories. */
 void native_drop_data(struct exchange *x)
 {
     struct change request = {0};

@@ -118,7 +118,8 @@ static void load_services(void *data)
                                       .stack = bytes_str(job->project.name)};
 }
 
-/* The stack keeps its origin, so that commands in its directory still find it. */
+/* Resolves the images and builds the deployment. An existing stack keeps its origin, so that commands run in its
+ * project directory still find it. */
 static void build_deployment(void *data)
 {
     struct compose_job *job = data;

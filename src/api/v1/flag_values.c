@@ -121,7 +121,8 @@ static bool read_context(struct exchange *x, struct flag_context *ret)
     return good;
 }
 
-/* OFREP has no reason DEFAULT. STATIC would tell clients that the value is the same for every context. */
+/* Replaces the reason DEFAULT, which OFREP lacks, with UNKNOWN. STATIC would wrongly mean that the value is the same
+ * for every context. */
 static json_t *for_ofrep(json_t *value)
 {
     if (strcmp(json_string_value(json_object_get(value, "reason")), "DEFAULT") == 0)

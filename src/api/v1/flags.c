@@ -15,6 +15,7 @@ void native_put_flags(struct exchange *x)
 
     if (!native_file(x, flag_file_read, &request, sizeof(request)))
         return;
+    /* `anew` restarts rollouts and experiments even if they are unchanged. */
     request.anew = target_flag(&x->target, "anew");
     native_request(x, WIRE_PUT_FLAGS, &request, native_one);
 }

@@ -156,6 +156,7 @@ static bool read_stream_and_node(struct exchange *x, struct get_logs *request,
 
 void native_log_lines(struct exchange *x)
 {
+    /* `whole` withholds an unfinished last line for a few seconds. */
     struct log_query query = {.grep = target_get(&x->target, "grep"),
                               .whole = target_flag(&x->target, "whole")};
     struct get_logs request = {

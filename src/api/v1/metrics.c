@@ -60,7 +60,7 @@ static const char *const also_counters[] = {"keys.voters", "keys.voters_there"};
 static const char *const lane_gauges[] = {"connections", "queued", "queued_bytes"};
 
 struct metric {
-    struct bytes family, lane; /* `lane` may be empty */
+    struct bytes family, lane; /* `lane` is the traffic class, or empty */
     struct bytes name;         /* the name in `kith info` */
     bool gauge, micros;
     int64_t value;

@@ -1,8 +1,9 @@
 #ifndef KITH_ADMIN_AUDIT_LOGS_H
 #define KITH_ADMIN_AUDIT_LOGS_H
 /*
- * Reads the audit logs of a cluster. Each host has its own log, and the connected host forwards the requests. Functions
- * that return an int return an exit status.
+ * Reads the audit logs of a cluster. Each host has its own log, and the connected host forwards the requests. A head is
+ * a signed checkpoint of a log. Other hosts, the witnesses, keep copies of it, so that truncation or rewriting can be
+ * detected. Functions that return an int return an exit status.
  */
 #include "client/connection/connection.h"
 #include "core/wire/gen/audit.h"

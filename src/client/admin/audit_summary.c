@@ -89,7 +89,7 @@ static int compare_sums(const struct sum *a, const struct sum *b)
 {
     int order = bytes_compare(a->item.cluster, b->item.cluster);
 
-    /* Reversed, so that the result "left" sorts before "held". */
+    /* Reversed, so that the result "left" (sent) sorts before "held" (blocked). */
     order = order ? order : bytes_compare(b->item.result, a->item.result);
     order = order ? order : bytes_compare(a->item.object, b->item.object);
     order = order ? order : bytes_compare(a->item.rule, b->item.rule);

@@ -1,8 +1,9 @@
 #ifndef KITH_ADMIN_AUDIT_VERIFY_H
 #define KITH_ADMIN_AUDIT_VERIFY_H
 /*
- * Feeds a verifier (core/audit/audit_verifier.h) from a cluster or from files. The functions return KITH_DONE if there
- * are verdicts, even bad ones. Otherwise they have reported the error.
+ * Feeds audit logs and their heads (signed checkpoints) to a verifier (core/audit/audit_verifier.h), from a cluster or
+ * from files. The functions return KITH_DONE if the verifier has produced verdicts, even bad ones. Otherwise they have
+ * reported the error.
  */
 #include "client/connection/connection.h"
 #include "core/audit/audit_verifier.h"

@@ -21,8 +21,8 @@ int credentials_create_cluster(struct cluster_keys *ret, struct connection *conn
 int credentials_create_key(struct connection *conn, const char *token_path,
                            struct key_options options);
 
-/* Appends an encoded join token. The request's `expires_ms` is a duration. Its ids, keys and rotations are filled in,
- * except for the `ring_secret` of a founder. */
+/* Appends an encoded join token. The request's `expires_ms` is a duration. This function fills in its ids, keys and
+ * rotations, except for `ring_secret` (the cluster's shared transport key), which the caller sets for a founder. */
 void credentials_issue_token(struct buf *out, const struct cluster_keys *keys,
                              struct token_request request);
 /* Issues a token for any number of hosts, valid for a day. A founder's token creates the cluster. */

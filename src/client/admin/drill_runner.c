@@ -80,6 +80,7 @@ static int is_settled(struct drill_runner *d, uint32_t instances)
     if (!r)
         return status;
     d->waits = arena_str(d->conn->mem, r->waits);
+    /* `well` is the number of healthy instances. */
     return r->settled && r->wanted == instances && r->well == instances ? KITH_DONE : WAITING;
 }
 

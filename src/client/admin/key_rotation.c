@@ -178,7 +178,8 @@ static int write_notice(const struct connection *conn, const struct cluster_keys
     return replace_file(path_of(conn, NOTICE_FILE, mem), &text, 0644);
 }
 
-/* The key is also endorsed, because one that has never been used remotely is not admitted yet. */
+/* Updates the operator's key file. The new issuer also endorses the key, because a key that has never been used
+ * remotely is not admitted yet. */
 static int renew_own_key(const struct connection *conn, const struct cluster_keys *keys,
                          struct arena *mem)
 {

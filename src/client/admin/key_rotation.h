@@ -1,11 +1,12 @@
 #ifndef KITH_ADMIN_KEY_ROTATION_H
 #define KITH_ADMIN_KEY_ROTATION_H
 /*
- * Rotates the keys of a cluster (core/pki/rotation.h), and updates the key files of its users. The functions return an
- * exit status, and have reported a failure.
+ * Rotates the keys of a cluster (core/pki/rotation.h), and updates the key files of its users. The issuer key signs
+ * join tokens, and the ring key is the transport key that all hosts share. The functions return an exit status, and
+ * have reported a failure.
  *
- * New keys are stored in the operator's directory before any host receives them. So the cluster never has keys that
- * nobody holds, whatever fails in between, and the next attempt sends the same keys.
+ * New keys are stored in the operator's directory before any host receives them. So the operator always has the
+ * cluster's keys, even after an interrupted rotation, and the next attempt sends the same keys.
  */
 #include "client/connection/connection.h"
 

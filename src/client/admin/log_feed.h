@@ -15,7 +15,7 @@ struct log_feed {
     bool quiet; /* report no failed requests; by default the first of a series is reported */
 
     const struct log_record *records; /* the current page */
-    uint32_t count, at;               /* `at` is for the caller */
+    uint32_t count, at;               /* `cursor` is the caller's index into `records` */
     uint64_t next;                    /* the offset after the page */
     uint64_t end;                     /* the log's end offset at the first response */
     bool more;                        /* further output can be fetched now */

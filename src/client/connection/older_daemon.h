@@ -1,6 +1,7 @@
 #ifndef KITH_CONNECTION_OLDER_DAEMON_H
 #define KITH_CONNECTION_OLDER_DAEMON_H
-/* A daemon of an earlier release does not respond to unknown requests, and ignores unknown fields. */
+/* Detects whether the connected daemon runs an earlier release. Such a daemon does not respond to unknown requests,
+ * and ignores unknown fields. */
 #include "client/connection/connection.h"
 
 struct older_daemon {

@@ -33,6 +33,7 @@ static int poll_service(struct connection *conn, const struct wait *w, struct by
     const char *comma = line->len ? ", " : "";
 
     if (a.result == KITH_CLIENT_OK && a.kind == WIRE_ROLLOUT) {
+        /* `back` is the reason for a rollback, and `waits` the reason for a delay. */
         const struct rollout *r = a.response;
 
         if (w->version && r->back.len)

@@ -16,7 +16,7 @@ struct wait {
     const struct bytes *names;
     uint32_t names_n;
     bool version; /* a new version was applied: fail if it is rolled back */
-    bool removed; /* wait until they are gone */
+    bool removed; /* wait until the services no longer exist */
 };
 
 /* Waits until the services are in their desired state. Prints the progress whenever it changes. */

@@ -14,7 +14,7 @@
 
 struct watched {
     struct buf stage, steps; /* already printed; see report_progress() */
-    struct ulid instance;    /* `exits` is its exit count when first seen */
+    struct ulid instance;    /* `initial_exits` is its exit count when first seen */
     uint32_t exits;
     uint32_t ready;
     kith_time seen_us,

@@ -1,7 +1,7 @@
 #ifndef KITH_DEPLOY_DOCKER_VOLUMES_H
 #define KITH_DEPLOY_DOCKER_VOLUMES_H
-/* A project that ran on the local Docker has its data there. Its first deploy must not start on empty volumes by
- * accident. */
+/* Finds volumes of the local Docker that a Compose project has used, so that the project's first deploy does not
+ * start on empty volumes by accident. */
 #include "client/connection/connection.h"
 
 struct docker_volumes {

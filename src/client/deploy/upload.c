@@ -349,7 +349,7 @@ static void keep_seed(struct connection *conn, struct upload *u, bool can_sync)
     const struct volume_list *list =
         a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST ? a.response : NULL;
 
-    /* Its seed may have been lost. */
+    /* Upload the seed if the volume is absent, or is still being created: the earlier upload may have been lost. */
     if (!list || !list->volumes_n || list->volumes->state == VOLUME_STATE_CREATING)
         return;
     if (u->sync_requested) {
