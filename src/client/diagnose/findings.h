@@ -34,8 +34,8 @@ void findings_add(struct findings *f, enum finding_level level, const char *chec
 
 /* Sets these fields of the last finding. `rule` is a constant or NULL. */
 void findings_set_subject(struct findings *f, struct bytes subject, const char *rule);
-/* The last finding is an alert of this rule. Marks it as a duplicate if an earlier one reports the same problem at
- * the same or a higher level. */
+/* Call after adding the finding for an alert of `rule`. Marks it as a duplicate if an earlier finding reports the
+ * same problem at the same or a higher level. */
 void findings_match_alert(struct findings *f, struct bytes subject, struct bytes rule);
 
 /* One or two lines for each finding, and a summary. */

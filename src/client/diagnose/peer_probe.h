@@ -20,8 +20,9 @@ enum probe_result {
     PROBE_UNREACHABLE, /* nothing accepts a connection */
     PROBE_HANDSHAKE_TIMEOUT,
     PROBE_NOT_ZEROMQ,
-    PROBE_KEYS,         /* only one side uses keys */
-    PROBE_FOREIGN,      /* the host has another cluster's ring key */
+    PROBE_KEYS, /* only one side uses keys */
+    /* The host has another cluster's ring key (the CURVE server key that all hosts share). */
+    PROBE_FOREIGN,
     PROBE_NO_KEY,       /* this client has no key */
     PROBE_NOT_ADMITTED, /* the ring key matches, but the host rejects this client's key */
     PROBE_CLUSTER,      /* the response names another cluster */
@@ -55,8 +56,8 @@ struct probe_report {
     uint32_t differences_n;
 };
 
-/* Sets `result` and `why` after a failure, from `seen` and from the client's result and message, which it borrows. It
- * may connect to the address again, to read its greeting. */
+/* Sets `result` and `why` after a failure, from p->status and from the client's result and message. Borrows the
+ * message. May connect to the address again, to read its ZeroMQ greeting. */
 void peer_probe_diagnose(struct probe_peer *p, enum kith_client_result result, const char *why,
                          bool insecure);
 

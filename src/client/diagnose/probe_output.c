@@ -84,7 +84,7 @@ static const char *key_text(const struct probe_peer *p, bool insecure)
 
 /* ---- queues ---- */
 
-/* A counter of a lane's queue: lane.LANE.queued, queued_bytes, dropped_full or dropped_stale. */
+/* A counter of the queue of a lane (a traffic class): lane.LANE.queued, queued_bytes, dropped_full or dropped_stale. */
 struct queue_counter {
     struct bytes lane, what;
     int64_t value;

@@ -26,7 +26,7 @@ uint64_t tier_hash(const struct tier *t, const void *key, size_t len);
 /* Copies up to `size` bytes of the value, and returns its full length. Returns -1 if it is absent or has expired. */
 long tier_get(struct tier *t, uint64_t hash, const void *key, size_t len, void *out, size_t size,
               int64_t now_us);
-/* The entry expires at `until_us`, or never for INT64_MAX. The admission policy may reject it. */
+/* The entry expires at `expires_us`, or never for INT64_MAX. The admission policy may reject it. */
 void tier_put(struct tier *t, uint64_t hash, const void *key, size_t len, const void *value,
               size_t value_len, int64_t until_us);
 void tier_drop(struct tier *t, uint64_t hash, const void *key, size_t len);

@@ -148,8 +148,8 @@ static enum kith_client_result read_token(struct kith_client *c, const char *tex
     return set_error(c, KITH_CLIENT_BAD_KEY, "%s", bearer_problem_text(BEARER_DAMAGED));
 }
 
-/* A Kith token contains its cluster's ring public key, so the client can connect with a random key. Returns false
- * for other tokens. */
+/* A Kith token contains the public half of its cluster's ring key (the CURVE server key of all hosts), so the client
+ * can connect with a random key. Returns false for other tokens. */
 static bool make_ephemeral_key(struct kith_client *c)
 {
     struct bearer_origin place;
@@ -262,6 +262,7 @@ static uint64_t send_frame(struct kith_client *c, enum wire_kind kind, struct by
     const struct wire_kind_info *info = frame_kind(kind);
     struct buf wrapped = {0};
 
+    /* A `bearing` message wraps the request together with the bearer token. */
     if (c->token.len && kind != WIRE_HELLO) {
         wire_encode_unchecked(
             &wrapped, &bearing_struct,

@@ -11,7 +11,7 @@
 enum client_stage {
     CLIENT_UNCONNECTED,    /* nothing accepted the connection */
     CLIENT_CONNECTED,      /* connected, but no handshake has completed */
-    CLIENT_HANDSHAKE_DONE, /* with keys, this proves that the peer has the cluster's ring key */
+    CLIENT_HANDSHAKE_DONE, /* with keys, this proves that the peer has the cluster's server key */
     CLIENT_RESPONDED,      /* a frame arrived, so `peer` is valid */
     CLIENT_OPEN,           /* ready for requests */
 };

@@ -19,6 +19,7 @@ enum link_state {
 
 struct link_keys { /* NULL for ipc and insecure */
     struct curve_pair own;
+    /* The CURVE server key that all hosts of the cluster share. */
     struct key32 ring_public;
 };
 

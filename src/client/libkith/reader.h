@@ -15,7 +15,7 @@ _Static_assert(KITH_NAME_SIZE >= lookup_buffer_size(LOOKUP_NAME_MAX), "a name fi
 
 struct kith_reader {
     struct mapper *mapper;
-    struct ledger *ledger; /* NULL until kith_pick() */
+    struct ledger *ledger; /* per-endpoint statistics; NULL until kith_pick() */
 };
 
 int reader_error(int problem); /* converts an enum lookup_problem to a kith_error */

@@ -48,7 +48,8 @@ struct relay {
     struct upstream upstreams[ENDPOINTS];
     int upstreams_n;
     int64_t refreshed_ms, request_ms; /* request_ms is 0 unless a REQ request is outstanding */
-    bool ended, id_sent; /* id_sent: the routing id of the next message to the application */
+    /* id_sent: the routing id of the next message to the application is already sent. */
+    bool ended, id_sent;
     struct pending_part to_net, to_app;
 };
 
@@ -165,8 +166,8 @@ static int get_events(void *socket)
     return zmq_getsockopt(socket, ZMQ_EVENTS_, &ret, &len) ? -1 : ret;
 }
 
-/* Forwards all parts of a message. Returns false, and keeps the first part in *h, if the send would block because
- * the recipient has just gone. */
+/* Forwards all parts of a message. Returns false, and keeps the first part in *pending, if the send would block
+ * because the recipient has just gone. */
 static bool forward_message(struct pending_part *h, void *from, void *to)
 {
     int more = 1;

@@ -219,8 +219,8 @@ static int create_new(struct kith *k, struct bus_link *b, json_t *config)
     return kith_failed("%s: %s", kith_word(k, 0), refusal.text);
 }
 
-/* A full stream drops its oldest messages, and a full queue rejects new ones. Sets *ranked if the queue has
- * priorities. */
+/* Creates the stream or queue, or checks the existing one. A full stream drops its oldest messages, and a full queue
+ * rejects new ones. Sets *prioritized if the queue has priorities. */
 static int ensure_stream(struct kith *k, struct bus_link *b, bool queue, json_t *subjects,
                          bool *ranked)
 {
@@ -246,7 +246,7 @@ static int ensure_stream(struct kith *k, struct bus_link *b, bool queue, json_t 
     return status;
 }
 
-/* `rest`, if not NULL, completes the setup once the stream exists. */
+/* `finish`, if not NULL, completes the setup once the stream exists. */
 static int run_create_command(struct kith *k, bool queue,
                               int (*rest)(struct kith *k, struct bus_link *b, bool ranked))
 {
@@ -259,7 +259,7 @@ static int run_create_command(struct kith *k, bool queue,
     if (status == KITH_DONE)
         status = bus_open_to_change(&b, &k->conn, kind, kith_word(k, 0));
     if (status == KITH_DONE && bus_report_if_growing(&b, bytes_str(kith_word(k, 0))))
-        status = KITH_FAILED; /* it would conflict with one that `messages grow` restores */
+        status = KITH_FAILED; /* it could conflict with a stream that `messages grow` restores */
     if (status == KITH_DONE)
         status = bus_audit_change(&b, kind, kith_word(k, 0));
     if (status == KITH_DONE)

@@ -275,7 +275,8 @@ static int remove_services(struct kith *k)
     return status;
 }
 
-/* The progress mark is erased last: until then it keeps a rule of the same name from repeating actions. */
+/* The record of the rule's progress is erased last: until then it keeps a rule of the same name from repeating
+ * actions. */
 static int erase_rule_state(struct bus_link *b, const char *name, struct arena *mem)
 {
     int status = bus_bucket_erase(b, BUS_RULE_STATE, name, mem);

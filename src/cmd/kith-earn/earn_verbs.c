@@ -295,7 +295,8 @@ static int cmd_earn_rm(struct kith *k, struct api *a)
 
 enum { REQUEST_PENDING = -1, REQUEST_RUNNING = -2 };
 
-/* Returns an exit status once the request has finished, otherwise REQUEST_PENDING or REQUEST_RUNNING. */
+/* Reads the service's record of moves (the key "desk"), in which `wish` is a request's id. Returns an exit status
+ * once the request has finished, otherwise REQUEST_PENDING or REQUEST_RUNNING. */
 static int poll_move_request(struct kith *k, struct api *a, struct desk *d, int64_t id)
 {
     struct buf text = {0};

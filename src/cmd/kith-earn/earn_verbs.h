@@ -4,6 +4,7 @@
 #include "addons/earn/daemon/earn_serve.h"
 #include "cmd/kith/kith.h"
 
+/* Finds the URL of the daemon's HTTP API, and a token for it. */
 int api_find(struct api_config *ret, struct kith *k);
 
 int earn_show(struct kith *k, struct api *a);

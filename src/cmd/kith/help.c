@@ -45,7 +45,7 @@ static void print_flags(struct buf *out, flag_set which, const struct verb *verb
 
         if (!(which & FLAG_BIT(i)))
             continue;
-        /* There --ack has no value. */
+        /* `receive --ack` and `restore --drill` take no value, and have their own descriptions. */
         if (i == FLAG_ACK && verb && strcmp(verb->name, "receive") == 0) {
             print_entry(out, "--ack", "remove each message from the queue once it is printed");
             continue;

@@ -134,7 +134,8 @@ static int report_not_started(const struct run *r)
                        BYTES_ARG(r->service), BYTES_ARG(r->service));
 }
 
-/* The job of a one-off container is about to be removed, so its reason is printed now. */
+/* Callback of exec_attach(): returns KITH_DONE to keep waiting for a one-off container. Prints the reason for a
+ * failure now, because the job is about to be removed. */
 static int await_container(void *arg)
 {
     const struct run *r = arg;

@@ -158,7 +158,8 @@ static bool matches_target(const struct backup_info *info, struct target target)
     return !target.slot.len || bytes_equal(info->slot, target.slot);
 }
 
-/* Returns why this slot will never report an outcome for the request, or NULL if it has or still may. */
+/* Returns why this slot will never report an outcome for the request, or NULL if it has or still may. `timed_out`:
+ * the time for its host to accept the request has passed. */
 static const char *lost_reason(const struct backup_info *info, const struct ulid *id, bool is_late)
 {
     if (ulid_equal(&info->request, id) && info->outcome != BACKUP_OUTCOME_PENDING)

@@ -47,7 +47,7 @@ static int read_logs(struct kith *k, const struct audit_hosts *hosts, struct get
     return status ? status : audit_logs_read_all(&k->conn, hosts, query, consume, arg, ret_missing);
 }
 
-/* ---- heads ---- */
+/* ---- heads: the signed latest hashes of the logs' hash chains ---- */
 
 int kith_audit_heads(struct kith *k)
 {

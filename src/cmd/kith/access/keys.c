@@ -1,4 +1,5 @@
-/* The commands about the keys of a cluster and of its users, and `kith token new`. */
+/* The commands about the keys of a cluster and of its users, and `kith token new`. The ring key is the server key
+ * that all hosts share. Only the token of a founder, one of the cluster's first hosts, contains its secret. */
 #include "client/admin/credentials.h"
 #include "client/admin/key_rotation.h"
 #include "cmd/kith/cli_request.h"

@@ -134,7 +134,7 @@ static int apply_file(struct kith *k, const struct service_file *file, kith_time
     if (status == KITH_DONE)
         status = upload_finish(&k->uploads, &k->conn);
 
-    /* With --wait, the wait reports this. */
+    /* With --wait, unschedulable services are reported while waiting. */
     if (status == KITH_DONE && !args_has(&k->args, FLAG_WAIT))
         unschedulable = preview_unschedulable(&k->conn, file, &mem);
     if (status == KITH_DONE && batch_has_conditions(k))

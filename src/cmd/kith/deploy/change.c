@@ -52,6 +52,7 @@ static int change_service(struct kith *k, struct change request)
     return status;
 }
 
+/* Excludes optional edges (`wants`), and edges that are ignored because of a cycle (`held`). */
 static bool has_dependency(const struct service_graph *graph, const char *from, const char *to)
 {
     for (uint32_t i = 0; graph && i < graph->edges_n; i++) {
@@ -221,6 +222,7 @@ int kith_registry_migrate(struct kith *k)
     return run_change_command(k, (struct change){.kind = COMMAND_KIND_MIGRATE});
 }
 
+/* A lineage is the id of a data directory's contents. */
 int kith_data(struct kith *k)
 {
     struct change drop = {.kind = COMMAND_KIND_DROP_DATA};
