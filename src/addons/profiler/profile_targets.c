@@ -62,7 +62,7 @@ const char *profile_targets_add(struct profile_targets *all, const char *word,
             found = true;
         }
     }
-    /* The host resolves prefixes of ids, and reports why nothing runs. */
+    /* Without a match, send the word as it is: the host resolves id prefixes, or reports why nothing runs. */
     return found ? error : add_target(all, word, word, (struct bytes){0}, daemon);
 }
 
@@ -72,6 +72,7 @@ static void fail_target(struct profile_target *t, struct bytes why)
     t->done = t->failed = true;
 }
 
+/* exec_said is a poll's response: the next chunk of the program's output. */
 static void add_output(struct profile_target *t, const struct exec_said *part)
 {
     t->timeouts = 0;

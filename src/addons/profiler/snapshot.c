@@ -14,6 +14,7 @@
 #define PERF_PC   8
 #define DWARF_SP  7
 #define DWARF_N   16u
+/* Maps a DWARF register number to its index in a perf sample. */
 static const uint8_t perf_places[DWARF_N] = {0, 3, 2, 1, 4, 5, 6, 7, 9, 10, 11, 12, 13, 14, 15, 16};
 #define PERF_PLACE(i) perf_places[i]
 

@@ -44,7 +44,8 @@ struct unwinder {
 
 /* ---- files ---- */
 
-/* libdw would stop the process to read its vDSO. Ours is the same. */
+/* Returns a copy of the profiler's own vDSO, which is identical to the target's. libdw would stop the target to read
+ * it there. */
 static Elf *own_vdso(struct unwinder *u)
 {
     /* NOLINTNEXTLINE(performance-no-int-to-ptr) */

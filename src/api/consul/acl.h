@@ -9,7 +9,8 @@
  * the role anonymous. Kith's own roles can be linked by their names.
  *
  * Only hashes are stored, so a SecretID is returned only when its token is created, and to its holder. Reads are served
- * from the rolebook; changes go to the peer.
+ * from the rolebook, the HTTP server's copy of all roles and tokens. Changes go to the peer, the daemon's state
+ * machine.
  */
 #include "api/consul/consul_json.h"
 #include "api/http/exchange.h"

@@ -12,7 +12,7 @@
 typedef void instance_writer(struct buf *out, struct exchange *x, const struct consul_group *g,
                              const struct filter *filter);
 
-struct local_listing { /* state between the slices of a response */
+struct local_listing { /* state of a long response, which is written in several steps */
     instance_writer *write;
     const struct filter *filter;
 };

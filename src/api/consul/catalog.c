@@ -222,7 +222,8 @@ static void write_tags(struct buf *out, struct bytes tags)
     json_close(out, ']');
 }
 
-/* True if the service has an instance on a node that matches the node-meta parameters. */
+/* True if the service has an instance on a node that matches the node-meta parameters. The service's fingerprint
+ * lists its nodes in `parts`. */
 static bool is_on_wanted_node(const struct exchange *x, const struct fingerprint *p)
 {
     if (!target_has(&x->target, "node-meta"))
@@ -383,7 +384,7 @@ static bool begin_node(struct exchange *x, const struct dir_member **ret)
     return !exchange_blocks(x, m ? &m->resource : &d->nodes);
 }
 
-/* `m` may be an external node. */
+/* `m` may be an external node (`foreign`): a registered host that is not a member. */
 static bool is_on_node(const struct consul_group *g, const struct lookup_member *m)
 {
     if (m->foreign)

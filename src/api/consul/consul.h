@@ -1,8 +1,10 @@
 #ifndef KITH_CONSUL_CONSUL_H
 #define KITH_CONSUL_CONSUL_H
 /*
- * The service discovery and key-value parts of Consul's HTTP API, served from the directory and the key cache. Source:
- * Consul's API documentation, 1.15. Unsupported features are rejected, never ignored.
+ * The service discovery and key-value parts of Consul's HTTP API. Source: Consul's API documentation, 1.15. Each
+ * handler is named after its URL path, and takes an exchange: one request and its response. Reads are served from the
+ * HTTP thread's copies of the services and members (the directory) and of the keys (the key cache). Most unsupported
+ * features are rejected with an error.
  *
  * Responses list only services on live hosts. Consul keeps the services of a failed node and marks them critical; here
  * they disappear, and return with their host.

@@ -1,8 +1,8 @@
 #ifndef KITH_CONSUL_KEYS_H
 #define KITH_CONSUL_KEYS_H
 /*
- * Shared by /v1/kv, /v1/session and /v1/txn: the JSON of keys and sessions, and the requests to the peer about them. A
- * session's ID is its ULID written as a UUID. Source: Consul's API documentation, 1.15.
+ * Shared by /v1/kv, /v1/session and /v1/txn: the JSON of keys, and the requests about them to the peer (the daemon's
+ * state machine). A session's ID is its ULID written as a UUID. Source: Consul's API documentation, 1.15.
  */
 #include "api/http/exchange.h"
 

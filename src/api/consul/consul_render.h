@@ -11,7 +11,7 @@
 
 struct filter;
 
-struct consul_group { /* one instance, as the group of its endpoints */
+struct consul_group { /* a service instance, with one endpoint per port */
     const struct dir_service *service;
     const struct lookup_endpoint *ports; /* at least one; the first has the instance's attributes */
     uint32_t ports_n;

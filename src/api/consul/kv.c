@@ -1,5 +1,5 @@
 /* Consul's key-value store: /v1/kv/KEY. Ordinary reads are served from the key cache. Writes, consistent reads and
- * reads of remote clusters go to the peer. */
+ * reads of remote clusters go to the peer (the daemon's state machine). */
 #include "api/consul/consul.h"
 #include "api/consul/consul_keys.h"
 #include "api/consul/consul_peers.h"
@@ -199,7 +199,7 @@ static void get_consistent(struct exchange *x)
         consul_keys_send(x, &op, 1, on_keys_read);
 }
 
-/* Reads the current value from a remote cluster. Blocking queries are not supported. */
+/* Reads the current value from a remote cluster, with the request read_abroad. Blocking queries are not supported. */
 static void get_remote(struct exchange *x, struct bytes cluster, bool many)
 {
     struct read_abroad request = {.name = cluster, .key = x->match.args[0], .tree = many};
@@ -250,6 +250,7 @@ static void on_keys_changed(struct exchange *x, enum wire_kind kind, struct byte
         return;
     }
     buf_str(response_json(x), reply.done ? "true" : "false");
+    /* Respond once the key cache has update number `told`, which contains this change. */
     exchange_catch_up(x, reply.told);
 }
 

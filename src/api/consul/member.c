@@ -25,7 +25,8 @@ static bool names_member(struct bytes addr, const struct lookup_member *m)
             (end == addr.len || addr.data[end] == (from ? ']' : ':')));
 }
 
-/* Only the resolver knows the address of a name, so any additional member ends the wait too. */
+/* Counts the live members, and reports whether one has the requested address. A host name cannot be matched without
+ * resolving it, so the caller also accepts a higher count. */
 static uint32_t count_alive(const struct exchange *x, bool *ret_has_address)
 {
     struct bytes addr = x->match.args[0];
@@ -42,7 +43,8 @@ static uint32_t count_alive(const struct exchange *x, bool *ret_has_address)
     return n;
 }
 
-/* The peer joins in the background, whereas Consul's clients expect the new member in the next response. */
+/* Delays the response until the new member appears, or JOIN_WAIT_US passes. The daemon joins in the background,
+ * whereas Consul's clients expect the member in their next response. */
 static void await_member(struct exchange *x)
 {
     const struct join_wait *j = x->work;

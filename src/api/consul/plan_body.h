@@ -1,8 +1,9 @@
 #ifndef KITH_CONSUL_PLAN_BODY_H
 #define KITH_CONSUL_PLAN_BODY_H
 /*
- * Parses what this host has to run for a check that a Consul client registers. Source: Consul's documentation of
- * checks, 1.15: HTTP, TCP, GRPC, Args (Script, ScriptArgs), AliasNode and AliasService, with their options.
+ * Parses a check's plan: what this host has to run for a check that a Consul client registers. Source: Consul's
+ * documentation of checks, 1.15: HTTP, TCP, GRPC, Args (Script, ScriptArgs), AliasNode and AliasService, with their
+ * options.
  */
 #include "api/consul/consul_json.h"
 #include "core/wire/wire.h"

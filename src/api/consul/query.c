@@ -1,4 +1,5 @@
-/* Consul's prepared queries: /v1/query. Definitions come from the peer, and are executed against the directory. */
+/* Consul's prepared queries: /v1/query. Definitions come from the peer (the daemon's state machine), and are
+ * executed against the directory, the HTTP thread's copy of the services. */
 #include "api/query/query.h"
 #include "api/consul/consul.h"
 #include "api/consul/consul_keys.h"

@@ -1,4 +1,6 @@
-/* Consul's sessions: /v1/session. Lists are answered from the key cache, changes go to the peer. */
+/* Consul's sessions: /v1/session. Reads are served from the key cache, whose entries are told_session. Changes go to
+ * the daemon's state machine, which replies with session_told. Its field `told` is the number of the cache update
+ * that contains the change. */
 #include "api/consul/consul.h"
 #include "api/consul/consul_keys.h"
 #include "api/consul/consul_render.h"

@@ -24,7 +24,7 @@ static bool matches_state(const enum endpoint_health *state, enum endpoint_healt
     return !state || *state == health;
 }
 
-struct list { /* state between the slices of a response */
+struct list { /* state of a long response, which is written in several steps */
     const enum endpoint_health *state;
     const struct filter *filter;
 };

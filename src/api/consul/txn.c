@@ -42,6 +42,7 @@ static void on_txn_reply(struct exchange *x, enum wire_kind kind, struct bytes p
     write_errors(out, &reply);
     json_close(out, '}');
     x->response.status = reply.done ? 200 : 409;
+    /* Respond once the key cache has update number `told`, which contains this change. */
     exchange_catch_up(x, reply.told);
 }
 

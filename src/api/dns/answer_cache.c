@@ -6,7 +6,7 @@
 
 struct entry {
     uint64_t hash;
-    const uint64_t *word; /* watch word; valid only in the map of `generation` */
+    const uint64_t *word; /* valid only in the map of `generation` */
     uint64_t value, generation;
     kith_time until_us;
     size_t size;

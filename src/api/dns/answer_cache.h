@@ -1,8 +1,9 @@
 #ifndef KITH_DNS_ANSWER_CACHE_H
 #define KITH_DNS_ANSWER_CACHE_H
 /*
- * Caches answers by name and type while the service's row in the lookup file is unchanged. Checking that costs one read
- * of its watch word (daemon/store/lookup_map.h), so the cache needs no notifications.
+ * Caches DNS answers by name and type while the service's row is unchanged in the lookup file, the daemon's
+ * memory-mapped table of services. Checking that costs one read of the row's watch word, which changes with the row
+ * (daemon/store/lookup_map.h), so the cache needs no notifications.
  *
  * Only existing names are cached, so queries for unknown names evict nothing. Each hash has two slots, and the older
  * entry is evicted. Beyond ANSWER_CACHE_BYTES_MAX the cache is cleared.
@@ -34,7 +35,7 @@ void answer_cache_free(struct answer_cache *c); /* accepts NULL */
 struct cached *answer_cache_find(struct answer_cache *c, const struct question *q,
                                  const struct lookup_map *map, kith_time now_us);
 
-/* Takes ownership of answer->answers, and returns the new entry. answer->word must point into `map`. */
+/* Takes ownership of answer->answers, and returns the new entry. answer->watch_word must point into `map`. */
 struct cached *answer_cache_put(struct answer_cache *c, const struct question *q,
                                 const struct lookup_map *map, const struct zone_answer *answer,
                                 const struct query_name *qname, kith_time now_us);

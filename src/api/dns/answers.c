@@ -204,8 +204,8 @@ static void grow_seen(struct answers_draft *d)
     mem_free(old_no);
 }
 
-/* Deduplicates the address record just written. A new record gets the index `no`. A duplicate is removed, and false
- * is returned. In both cases *ret_no is the address's index. */
+/* Deduplicates the address record just written. A new record gets the index `idx`. A duplicate is removed, and false
+ * is returned. In both cases *ret_idx is the address's index. */
 static bool keep_if_new(struct answers_draft *d, uint16_t len, uint32_t no, uint32_t *ret_no)
 {
     if (2 * (d->seen_n + 1) > d->seen_cap)

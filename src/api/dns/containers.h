@@ -19,7 +19,7 @@ struct dns_containers;
 struct dns_containers *dns_containers_new(bool follow_host);
 void dns_containers_free(struct dns_containers *c); /* accepts NULL */
 
-/* Copies the relevant parts of the plan. Thread-safe. */
+/* Copies the containers and names from this host's network configuration. Thread-safe. */
 void dns_containers_update(struct dns_containers *c, const struct network_plan *plan);
 
 struct dns_query {

@@ -12,8 +12,9 @@ struct forward;
 struct dns_containers;
 
 struct dns_context_counts {
-    uint64_t udp, tcp;                  /* queries */
-    uint64_t dropped, slipped;          /* by the rate limit */
+    uint64_t udp, tcp; /* queries */
+    /* Over the rate limit; slipped: answered with TC, so that the client retries over TCP. */
+    uint64_t dropped, slipped;
     uint64_t streams;                   /* open TCP connections */
     uint64_t evicted;                   /* connections closed in favour of new ones */
     uint64_t forwarded, forward_failed; /* failed: could not be sent, or got no response */

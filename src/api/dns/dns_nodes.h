@@ -1,9 +1,9 @@
 #ifndef KITH_DNS_NODES_H
 #define KITH_DNS_NODES_H
 /*
- * The members of the cluster from the lookup file, by name and by address. The file has no index of addresses, so this
- * one is rebuilt on a query if the file has changed and NODES_FRESH_US, or ten times the duration of a rebuild, have
- * passed. Single-threaded.
+ * An index of the cluster's members by name and by address, built from the daemon's memory-mapped lookup file, which
+ * has no index of addresses. It is rebuilt on a query if the file has changed, at most once per NODES_FRESH_US or per
+ * ten times the duration of a rebuild, whichever is longer. Single-threaded.
  */
 #include "core/wire/effect.h"
 #include "daemon/store/lookup_map.h"

@@ -33,7 +33,7 @@ TAILQ_HEAD(pending_list, pending_query);
 
 struct forward {
     struct forward_server servers[FORWARD_SERVERS_MAX];
-    size_t servers_n, first; /* `first`: the server that responded last is tried first */
+    size_t servers_n, first; /* `preferred`: the server that responded last is tried first */
     int epoll_fd;
     struct pending_list waiting, done;
     size_t waiting_n;

@@ -10,9 +10,9 @@
 
 struct bucket {
     uint64_t network; /* 0: unused */
-    kith_time at_us;  /* time of the last refill */
-    uint32_t left;    /* tokens, in thousandths */
-    uint32_t over;    /* consecutive queries over the limit */
+    kith_time at_us;
+    uint32_t left; /* in thousandths */
+    uint32_t over; /* consecutive queries over the limit */
 };
 
 struct rate {
@@ -67,7 +67,7 @@ static void refill_bucket(struct rate *r, struct bucket *b, kith_time now_us)
         passed_us >= (uint64_t)KITH_SEC ? capacity : passed_us * r->per_second / ONE_TOKEN;
 
     if (more == 0)
-        return; /* keep at_us, so that elapsed time accumulates */
+        return; /* keep refilled_us, so that elapsed time accumulates */
     b->left = (uint32_t)(b->left + more < capacity ? b->left + more : capacity);
     b->at_us = now_us;
 }

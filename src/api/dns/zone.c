@@ -40,12 +40,11 @@ struct endpoint_copy {
 
 /* ---- names in the lookup file ---- */
 
-/* The name of a queried service in the lookup file: NAME, or NAME@CLUSTER for a service of another cluster. */
-
 #define ZONE_NAME_SPACE "default"
 #define ZONE_NAME_MAX   (2 * DNS_LABEL_MAX + 1)
 
-/* The result points into the question or into `storage`. */
+/* Returns the queried service's name in the lookup file: NAME, or NAME@CLUSTER for a service of another cluster. The
+ * result points into the question or into `storage`. */
 static struct lookup_name zone_name(const struct query_name *qname, char storage[ZONE_NAME_MAX])
 {
     struct query_name_text name = qname->name;

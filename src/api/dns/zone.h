@@ -41,7 +41,7 @@ enum zone_result {
 struct zone_answer {
     struct answers *answers; /* the caller frees it with mem_free(); may be NULL */
     bool partial;            /* covers only a subset of the endpoints */
-    /* Watch word: the answer is valid while it equals `value`. NULL: not cacheable. */
+    /* A word in the lookup file. The answer is valid while it equals `watch_value`. NULL: not cacheable. */
     const uint64_t *word;
     uint64_t value;
     uint8_t alias[DNS_NAME_MAX]; /* target of a CNAME answer, in wire format */

@@ -66,13 +66,15 @@ json_t *key_directory(struct api *a, const char *directory);
  * KEY_FAILED or KEY_CHANGED. */
 int key_put(struct api *a, const char *name, struct bytes value, uint64_t index);
 int key_put_json(struct api *a, const char *name, const json_t *value, uint64_t index);
+/* Like key_put(), for a struct that `fields` describes. */
 int key_put_stored(struct api *a, const char *name, const struct stored_field *fields,
                    const void *value, uint64_t index);
 
 /* Publishes `value` on the topic earn.WHAT. Steals the reference. */
 void api_publish(struct api *a, const char *what, json_t *value);
 
-/* Fills `ret` with one cashbook per account. An account without a stored cashbook gets an empty one. */
+/* Fills `ret` with one cashbook (earnings history) per account. An account without a stored cashbook gets an empty
+ * one. */
 bool books_get(struct api *a, const struct terms *t, struct cashbook *ret);
 bool book_put(struct api *a, const char *name, const struct cashbook *b);
 

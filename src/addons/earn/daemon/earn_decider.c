@@ -1,6 +1,9 @@
-/* The decider measures the pools, proposes and executes moves, and publishes the status. It is active on one host,
- * chosen by rendezvous hashing, so two hosts may briefly both act as the decider. The decision state (the key
- * `desk`) is therefore written with compare-and-set before each step of a move, and the host that loses stops. */
+/*
+ * The decider measures the pools (services that run earning nodes), proposes and executes moves of capacity between
+ * them, and publishes the status. It is active on one host, chosen by rendezvous hashing, so two hosts may briefly
+ * both act as the decider. The decision state (the key `desk`) is therefore written with compare-and-set before each
+ * step of a move, and the host that loses stops.
+ */
 #include "addons/earn/daemon/earn_serve.h"
 
 #include "addons/earn/raw_json.h"

@@ -1,6 +1,6 @@
 #ifndef KITH_EARN_FETCH_H
 #define KITH_EARN_FETCH_H
-/* HTTP requests of kith-earn. Sets their headers and limits, and words failures for use in an account's status. */
+/* HTTP requests of kith-earn. Sets their headers and limits, and describes failures for an account's status. */
 #include "lib/os/http_client.h"
 
 #define FETCH_BODY_MAX (48u << 20)

@@ -1,4 +1,5 @@
-/* Lends the pools' capacity to ordinary services: see earn_serve.h. */
+/* Lends capacity to ordinary services, by temporarily scaling down the pools (services that run earning nodes). See
+ * earn_serve.h. */
 #include "addons/earn/daemon/earn_serve.h"
 
 #include "addons/earn/raw_json.h"

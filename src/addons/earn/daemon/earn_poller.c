@@ -1,4 +1,5 @@
-/* Polls the accounts assigned to this host concurrently, each with its own deadline, and stores their cashbooks. */
+/* Polls the earning accounts assigned to this host concurrently, each with its own deadline, and stores their
+ * cashbooks (earnings histories). */
 #include "addons/earn/daemon/earn_serve.h"
 
 #include "addons/earn/raw_json.h"
@@ -310,8 +311,8 @@ static bool is_assigned_here(const struct poller *p, const struct account *a, co
     bool mine = strcmp(owner, p->api.config->host) == 0;
 
     json_decref(holders);
-    /* For a new account, each host at first knows only of its own secret. Wait for the others' reports, so that they
-     * do not all poll it. */
+    /* For a new account (its id is its creation time), each host at first knows only of its own secret. Wait for the
+     * others' reports, so that they do not all poll it. */
     return mine && (a->host[0] || all_reported ||
                     clock_wall_us() / KITH_MS - a->id > SECRET_REPORTS_WAIT_MS);
 }

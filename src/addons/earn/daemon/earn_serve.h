@@ -3,6 +3,9 @@
 /*
  * The service kith-earn, which runs on every host. It has two threads, which share only the key-value store
  * (earn_api.h): one polls the accounts assigned to this host, and one makes decisions, on one host of the cluster.
+ *
+ * An account is a source of earnings in a network (protocol) such as Storj. A pool is the service that runs one
+ * protocol's nodes. A move, or reallocation, shifts capacity between pools.
  */
 #include "addons/earn/daemon/earn_api.h"
 #include "addons/earn/notices.h"
