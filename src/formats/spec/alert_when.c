@@ -12,7 +12,8 @@
 #define FOR_MAX        (7 * 24 * KITH_HOUR)
 #define ANOMALY_PREFIX "odd "
 
-/* A short name such as `cpu` refers to the first series here that ends with it. */
+/* A short name such as `cpu` refers to the first series here that ends with it. `figure_unit` is the wire name for a
+ * metric's unit. */
 static const struct {
     const char *series;
     enum figure_unit unit;

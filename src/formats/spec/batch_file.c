@@ -277,7 +277,7 @@ static void read_after(struct schema_context *c, const struct file_command *all,
     }
 }
 
-/* Returns the index of a dependency of `w` that is not yet in the sorted output, or n if there is none. */
+/* Returns the index of a dependency of `cmd` that is not yet in the sorted output, or n if there is none. */
 static uint32_t find_unsorted_dep(const struct file_command *all, uint32_t n,
                                   const struct file_command *w)
 {

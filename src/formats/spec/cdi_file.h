@@ -1,9 +1,10 @@
 #ifndef KITH_SPEC_CDI_FILE_H
 #define KITH_SPEC_CDI_FILE_H
 /*
- * A file of the Container Device Interface (CDI specification 0.3 to 1.x), in JSON or YAML, within the bounds of
- * formats/spec/yaml.h. Annotations are of no concern to a runtime. An edit that Kith cannot make, such as intelRdt or
- * netDevices, does not make the file invalid: it only rules out the devices that have it.
+ * Parses a file of the Container Device Interface (CDI specification 0.3 to 1.x), in JSON or YAML, within the bounds of
+ * formats/spec/yaml.h. An "edit" is a change to a container that a device needs. Annotations are ignored. An edit that
+ * Kith cannot make, such as intelRdt or netDevices, does not make the file invalid: it only rules out the devices that
+ * have it.
  */
 #include "core/wire/gen/run.h"
 #include "formats/spec/errors.h"

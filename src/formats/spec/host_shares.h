@@ -19,7 +19,7 @@ struct host_shares {
     struct resources devices; /* only the device fields are set */
     struct resources reserve;
     uint64_t cpu, memory,
-        /* Overcommit factors, in thousandths. If `disk` is 0, disk requests are not counted. */
+        /* Overcommit factors, in thousandths. If `disk_factor` is 0, disk requests are not counted. */
         disk;
 };
 

@@ -11,7 +11,8 @@
 #include "core/wire/gen/access.h"
 #include "formats/spec/errors.h"
 
-/* The result is allocated in `mem`. Returns 0, or SPEC_BAD with the reasons in `errors`. */
+/* A login_row is the stored form of an issuer. The result is allocated in `mem`. Returns 0, or SPEC_BAD with the
+ * reasons in `errors`. */
 int issuer_file_read(struct login_row *ret, struct bytes text, struct arena *mem,
                      struct spec_errors *errors);
 

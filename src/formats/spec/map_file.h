@@ -3,7 +3,7 @@
 /* Shared code for files of named items, such as alert rules and workflows: one map that holds lists of maps. */
 #include "formats/spec/schema.h"
 
-/* Reads the file into `ret`, which must already hold its defaults. `begin` is the error message for a file that is
+/* Reads the file into `ret`, which must already hold its defaults. `not_map_error` is the message for a file that is
  * not a map. Returns SPEC_BAD if there are errors. */
 int map_file_read(const struct schema *schema, const char *begin, void *ret, struct bytes text,
                   struct arena *mem, struct spec_errors *errors);

@@ -34,8 +34,8 @@ struct yaml_node {
     uint32_t count;          /* number of children */
 };
 
-/* Sets *ret to the documents, linked by `next` and allocated in `mem`, or to NULL for an empty file. Returns 0, or
- * SPEC_BAD with the reasons in `errors`. */
+/* Sets *ret to the documents, linked by `next` and allocated in `mem`, or to NULL for an empty file. Returns 0,
+ * SPEC_BAD with the reasons in `errors`, or a negative value if the parser could not be created. */
 int yaml_parse(struct yaml_node **ret, struct bytes text, struct arena *mem,
                struct spec_errors *errors);
 

@@ -66,6 +66,7 @@ static void describe_value(struct buf *out, const struct flag_value *value)
                                              : "");
 }
 
+/* An arm is the group of users that gets one value in a rollout or experiment. Arm 0 is the baseline. */
 static struct flag_tally tally_arm(const struct flag_arm *arm)
 {
     struct flag_tally tally = {0};

@@ -6,7 +6,8 @@
  */
 #include "core/wire/gen/flag.h"
 
-/* Minimum number of scores per arm. With fewer, the mean is too far from normally distributed. */
+/* Minimum number of scores per arm (the users that get one value). With fewer, the mean is too far from normally
+ * distributed. */
 #define FLAG_OUTCOME_MIN_SCORES 30u
 
 struct flag_outcome {

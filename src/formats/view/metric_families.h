@@ -4,8 +4,8 @@
  * The names, labels and types of the metrics of workloads (docs/reference/metrics.md). /metrics and the OTLP exporter
  * both render these families, so they cannot differ. The names follow Prometheus' conventions.
  *
- * The value of a label is a name that an operator has chosen, a slot, or one of a few words. It is never an id of an
- * instance, and never comes from a request.
+ * The value of a label is a name that an operator has chosen, a slot (an instance's stable position in its service), or
+ * one of a few fixed words. It is never an id of an instance, and never comes from a request.
  */
 #include "core/wire/gen/metrics.h"
 #include "lib/base/latency_buckets.h"

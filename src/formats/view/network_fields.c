@@ -9,6 +9,7 @@ static const struct published_port *get_published(const void *item)
     return &((const struct port_info *)item)->published;
 }
 
+/* `more` is the number of ports after the first. */
 static json_t *format_port_range(unsigned first, unsigned more)
 {
     if (!first)

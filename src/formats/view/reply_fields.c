@@ -64,6 +64,7 @@ static json_t *member_rtt(const void *item)
                                   : json_null();
 }
 
+/* `back_ms` is when a restarting member is expected back, and `rests_ms` is when its quarantine ends. */
 static json_t *member_state(const void *item)
 {
     const struct member_info *m = item;

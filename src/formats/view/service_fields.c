@@ -264,7 +264,7 @@ COLUMNS(rollout, rollout);
 
 /* ---- data of slots ---- */
 
-/* The lineage is a ULID, which starts with its creation time. */
+/* A lineage identifies one history of a slot's data directory. It is a ULID, which starts with its creation time. */
 static json_t *data_created_at(const void *item)
 {
     return json_string(rfc3339_text(ulid_ms(&((const struct data_info *)item)->lineage)).s);

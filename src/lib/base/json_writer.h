@@ -30,7 +30,7 @@ void json_name(struct buf *out, const char *name);
 void json_text(struct buf *out, struct bytes text);
 void json_number(struct buf *out, int64_t value);
 
-/* The _of functions write one object member: a name and its value. */
+/* The json_put_ functions write one object member: a name and its value. */
 void json_text_of(struct buf *out, const char *name, struct bytes text);
 void json_string_of(struct buf *out, const char *name, const char *text);
 void json_unsigned_of(struct buf *out, const char *name, uint64_t value);

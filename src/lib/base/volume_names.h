@@ -1,6 +1,7 @@
 #ifndef KITH_BASE_VOLUME_NAMES_H
 #define KITH_BASE_VOLUME_NAMES_H
-/* Names of volumes and digests of blobs. Both become parts of paths. */
+/* Names of volumes, and digests of blobs (content-addressed data). Both become parts of paths. Data directories are
+ * named SERVICE/SLOT, where the slot is an instance's position in its service. */
 #include "lib/base/ulid.h"
 
 /* Named volumes are stored as if they were the slots of this service: workload/runtime/storage_layout.h. */
@@ -33,7 +34,8 @@ bool volume_directory_is_current(struct bytes name);
 /* SHA-256 in lower case hexadecimal digits. */
 bool blob_digest_ok(struct bytes digest);
 
-/* Derives a stand-in lineage from a valid digest, for code that treats a blob like a data directory. */
+/* Derives a stand-in lineage (the id of a data directory's history) from a valid digest, for code that treats a blob
+ * like a data directory. */
 struct ulid blob_lineage(struct bytes digest);
 
 #endif

@@ -1,8 +1,9 @@
 #ifndef KITH_GRAPH_CYCLES_H
 #define KITH_GRAPH_CYCLES_H
 /*
- * Finds cycles, for reporting them to users. The active graph has none. The declared graph, which includes the edges
- * that are held out, may have some.
+ * Finds cycles, for reporting them to users. An edge that would close a cycle is "held out": it is recorded, but
+ * inactive (graph.h). So the active graph has no cycles, while the declared graph, which includes such edges, may have
+ * some.
  */
 #include "lib/graph/graph.h"
 

@@ -1,8 +1,8 @@
 #ifndef KITH_GRAPH_DOT_H
 #define KITH_GRAPH_DOT_H
 /*
- * Writes a graph as DOT, the language of Graphviz. An arrow points to the dependency, and edges that are held out are
- * red and dashed. Nodes and edges are ordered by id.
+ * Writes a graph as DOT, the language of Graphviz. An arrow points to the dependency. Edges that are held out
+ * (inactive, because they would close a cycle) are red and dashed. Nodes and edges are ordered by id.
  */
 #include "lib/base/buf.h"
 #include "lib/graph/graph.h"

@@ -1,14 +1,14 @@
 #ifndef KITH_GRAPH_QUERY_H
 #define KITH_GRAPH_QUERY_H
 /*
- * Queries on the active edges of a graph: those that are held out are not followed.
+ * Queries on the active edges of a graph. Edges that are `held` (inactive, because they would close a cycle) are not
+ * followed.
  *
- * The level of a node is 0 when it depends on nothing, else one more than the highest level it
- * depends on. Levels do not depend on the order of arrival, so all orders here are by level, then
- * by id, and equal on every replica.
+ * The level of a node is 0 when it depends on nothing, else one more than the highest level it depends on. Levels do
+ * not depend on the order of arrival, so the start order, by level and then by id, is equal on every replica.
  *
- * Each call costs a walk over the whole graph and O(n log n) for the sorting, except the two for
- * direct neighbours. An id that is not in the graph gives an empty list.
+ * Each call costs a walk over the whole graph and O(n log n) for the sorting, except those for direct neighbours, roots
+ * and leaves. An id that is not in the graph gives an empty list.
  */
 #include "lib/graph/graph.h"
 

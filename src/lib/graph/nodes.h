@@ -15,6 +15,7 @@ struct edge {
     struct node *from;
     struct node *to;
     struct graph_rank rank;
+    /* Held out: inactive, because the edge would close a cycle. */
     bool held;
     TREE_ENTRY(edge) by_rank;
     TREE_ENTRY(edge) by_to;   /* in from->out */

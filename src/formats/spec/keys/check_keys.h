@@ -6,7 +6,7 @@
 
 extern const struct schema check_schema;
 
-/* Returns the defaults of `check`, but with 60 allowed failures (one minute). */
+/* Returns the defaults of `startup`: those of `check`, but with 60 allowed failures (one minute). */
 struct check_spec check_keys_startup_defaults(void);
 
 /* For schema_key.read, with the service_spec as the field. */

@@ -5,7 +5,8 @@
 #define DEFAULT_EVERY_MS  10000u
 #define DEFAULT_SNAPSHOTS 5u
 #define SNAPSHOTS_MAX     16u
-/* `max_loss` defaults to LOSS_PASSES times `every`, but at least to `every` plus a margin for slow passes. */
+/* A pass is one update of the standby copies, once per `every`. `max_loss` defaults to LOSS_PASSES times `every`,
+ * but at least to `every` plus a margin for slow passes. */
 #define LOSS_PASSES    6u
 #define LOSS_MARGIN_MS 50000u
 
