@@ -94,7 +94,8 @@ static int import_uploads(struct push_state *a)
     return FETCH_DONE;
 }
 
-/* A client repeats a push if other hosts could not copy the image. Only then is it worth reading all its blobs. */
+/* If the store already has the image, checks its blobs, so that corrupt ones are uploaded again. A client repeats a
+ * push if other hosts could not copy the image, and only then is it worth reading all blobs. */
 static void verify_if_present(struct push_state *a)
 {
     struct fetch *f = a->fetch;
@@ -134,7 +135,8 @@ static void list_missing(struct push_state *a)
     }
 }
 
-/* Hosts are usually closer to each other than to the client. If this fails, the client sends more. */
+/* Fetches the image's previous version from other hosts, for the layers that both versions share. Hosts are usually
+ * closer to each other than to the client. If this fails, the client uploads more layers. */
 static void copy_previous(struct push_state *a)
 {
     const struct fetch *f = a->fetch;

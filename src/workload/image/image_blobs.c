@@ -43,7 +43,7 @@ static void remove_top_files(const char *layout)
     closedir(d);
 }
 
-/* Symbolic links, so that the size of the layout is what this fetch has downloaded. */
+/* Uses symbolic links, so that the layout's size counts only the bytes that this fetch has downloaded. */
 int image_blobs_offer(struct fetch *f)
 {
     remove_top_files(f->layout);

@@ -1,6 +1,7 @@
 #ifndef KITH_IMAGE_IMAGE_COMPRESSION_H
 #define KITH_IMAGE_IMAGE_COMPRESSION_H
-/* Media types are not reliable: skopeo labels the plain layers of a `docker save` archive as gzip. */
+/* Detects and undoes the compression of image layers. Their media types are not reliable: skopeo labels the plain
+ * layers of a `docker save` archive as gzip. */
 
 enum image_compression { IMAGE_PLAIN, IMAGE_GZIP, IMAGE_ZSTD };
 

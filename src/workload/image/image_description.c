@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define ALGORITHM       "sha256:"
-#define FACTS_MAX_BYTES (64u << 10) /* the facts are stored in one row */
+#define FACTS_MAX_BYTES (64u << 10) /* the facts must fit in one record of the cluster state */
 
 const char *image_description_hex(const json_t *digest, struct arena *mem)
 {

@@ -15,7 +15,8 @@ struct image_description {
     const char *architecture;
     const char **diff_ids; /* in hexadecimal, the lowest first */
     uint32_t layers_n;
-    struct image_facts facts; /* with the digest, without a reference */
+    /* The metadata that deployments use (platform, ports, volumes, health check); has no reference. */
+    struct image_facts facts;
 };
 
 /* Both return false with the reason in *why. *ret points into mem or `config`. */

@@ -135,7 +135,8 @@ static bool is_transient(const struct tool *t)
     return t->status == FETCH_LATER;
 }
 
-/* The program may have deleted its partial files, so that the disk no longer looks full. */
+/* Runs the tool, and also detects a full disk by its error message. The tool may have deleted its partial files, so
+ * that the disk no longer looks full. */
 static enum tool_outcome run_tool(struct tool *t)
 {
     enum tool_outcome end = tool_run(t);

@@ -15,8 +15,9 @@
  * namespace. Returns as fetch_step(). */
 int image_layers_unpack(struct fetch *f, const struct image_manifest *image);
 
-/* Waits for the lock under which the sweep reads which layers are in use. A fetch that adds links to layers, or renames
- * a directory that has some, holds it. Returns the descriptor to close, or -1 with errno. */
+/* Takes the lock under which the sweep (garbage collection) determines which layers are in use. A fetch holds this
+ * lock while it adds links to layers, or renames a directory with such links. Returns the descriptor to close, or -1
+ * with errno. */
 int image_layers_lock(const char *store);
 
 #endif

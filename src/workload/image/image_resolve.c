@@ -131,7 +131,8 @@ static int finish_resolving(struct resolving *r, bool ok, int to)
     return !ok;
 }
 
-/* inspect_here() has written one line for each image that it could not read. Drops those that another host could. */
+/* inspect_here() has written one error line for each image that it could not read. Drops the lines of the images
+ * that another host has resolved. */
 static void drop_solved_errors(struct resolving *r, const bool *failed_here)
 {
     char *lines = arena_str(&r->mem, buf_bytes(&r->why));

@@ -1,9 +1,9 @@
 #ifndef KITH_IMAGE_IMAGE_RESOLVE_H
 #define KITH_IMAGE_IMAGE_RESOLVE_H
 /*
- * Resolves tags for a client. If this host cannot read a tag, it tries other hosts one by one: all hosts of the
- * resolve_order for a layout, and IMAGE_RESOLVE_REGISTRY_HOSTS for a registry. The first that can read a tag decides
- * its digest.
+ * Resolves image tags to digests for a client. If this host cannot read a tag, it tries the other hosts that the
+ * request (a resolve_order) lists, one by one: all of them for an OCI layout, and IMAGE_RESOLVE_REGISTRY_HOSTS for a
+ * registry. The first host that can read a tag decides its digest.
  *
  * If no host can and only digests are wanted, the tag's last digest on this host is used. So a service can be applied
  * again while its registry is down.

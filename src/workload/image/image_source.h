@@ -14,8 +14,8 @@
 /* Fills f->layout, after image_blobs_offer(). Returns as fetch_step(). */
 int image_source_download(struct fetch *f);
 
-/* Whether f->reference is pinned and names a layout that has this image on this host. Then its download asks no other
- * host, so two hosts never wait for each other. */
+/* Whether f->reference is pinned to a digest, and names an OCI layout on this host with that image. The download
+ * then contacts no other host, so two hosts never wait for each other. */
 bool image_source_is_local(struct fetch *f);
 
 #endif

@@ -13,10 +13,11 @@
 #include <sys/types.h>
 
 /*
- * child_start() starts the process of an intent in its cgroups. *ret_output receives its standard output and error.
+ * child_start() starts the process that `intent`, kithd's specification of the instance, describes, in the cgroups of
+ * `confined`. *ret_output receives its standard output and error.
  *
  * It returns 0 if the program runs, CHILD_INVALID for a problem of the service, such as a missing program, or
- * CHILD_HOST for a problem of this host, such as a full disk. On failure `why` has the reason, any child has been
+ * CHILD_HOST_ERROR for a problem of this host, such as a full disk. On failure `why` has the reason, any child has been
  * reaped, and *ret_pid is unchanged.
  */
 enum { CHILD_INVALID = 1, CHILD_HOST };

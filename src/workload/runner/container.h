@@ -35,8 +35,9 @@ struct container_run {
 };
 
 /*
- * Creates the container, fetching its image first if needed. A signal from kithd on the signalfd `signals` cancels the
- * fetch. `dir` is the run directory. Returns as child_start().
+ * Creates the container that `intent`, kithd's specification of the instance, describes. Fetches its image first if
+ * needed; a signal from kithd on the signalfd `signals` cancels the fetch. `dir` is the run directory. Returns 0, or
+ * CHILD_INVALID or CHILD_HOST_ERROR with the reason in `why`.
  */
 int container_create(struct container_run *c, const char *dir, const struct run_intent *intent,
                      int signals, fetch_progress_fn *on_progress, char *why, size_t why_size);

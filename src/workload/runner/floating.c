@@ -37,6 +37,7 @@ struct floating {
     unsigned link;
     unsigned unhealthy;
     struct netlink netlink;
+    /* A marker file, created once the address is set up and removed when it is released. */
     char held_file[64];
 };
 
@@ -86,6 +87,7 @@ static bool is_ingress_healthy(uint16_t port)
     return responded && strcmp(response + strlen("HTTP/1.1"), " 200") == 0;
 }
 
+/* Runs one health check. Returns false after UNHEALTHY_MAX consecutive failures. */
 static bool ingress_may_recover(struct floating *f)
 {
     f->unhealthy = is_ingress_healthy(f->port) ? 0 : f->unhealthy + 1;

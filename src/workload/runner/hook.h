@@ -15,7 +15,8 @@ struct stop_hook { /* zero-initialize */
     kith_time until_us;
 };
 
-/* Derives the intent that runs a hook. `bundle` is the directory of the container to run it in, or NULL. */
+/* Derives a hook's intent (the specification of a process to start) from the instance's. `bundle` is the directory
+ * of the container to run the hook in, or NULL. */
 struct run_intent hook_intent(const struct run_intent *intent, const struct hook_spec *hook,
                               const char *bundle, struct arena *mem);
 

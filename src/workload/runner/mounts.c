@@ -25,7 +25,8 @@ struct preparation {
     const struct mounts_order *order;
     struct arena *mem;
     unsigned staged; /* entries on the staging tmpfs */
-    int slot;        /* the slot's data directory; -1 until a mount needs it */
+    /* The data directory of the instance's slot (replica position); -1 until a mount needs it. */
+    int slot;
 };
 
 static int fail_mount(const struct preparation *p, int rc, const char *what, const char *path)

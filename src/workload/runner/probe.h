@@ -2,10 +2,11 @@
 #define KITH_RUNNER_PROBE_H
 /*
  * kith-run probe DATA IMAGE_BYTES: checks that this host could start an instance, and fetches its image or artifact.
- * It starts nothing. kithd runs it before it stops a healthy instance that this one would replace.
+ * Nothing is started. kithd runs the probe before it stops a healthy instance that the new one would replace.
  *
- * Descriptor 3 has the run_intent. It checks runc, the image, devices and required paths of the host for a container,
- * and the user and the program otherwise. Exit status 0: nothing is missing; else standard error says what is.
+ * Descriptor 3 has the run_intent, the instance's specification. For a container the probe checks runc, the image,
+ * devices and required paths of the host; otherwise, the user and the program. It exits with 0, or prints what is
+ * missing on standard error.
  */
 int probe_run(const char *data, const char *image_bytes);
 

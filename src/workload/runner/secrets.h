@@ -1,6 +1,7 @@
 #ifndef KITH_CMD_KITH_RUN_SECRETS_H
 #define KITH_CMD_KITH_RUN_SECRETS_H
-/* kith-run's side of workload/runtime/runsecrets.h. Numeric return values are as for child_start(). */
+/* Gives an instance the secrets that kithd has passed to kith-run (workload/runtime/runsecrets.h). Functions return
+ * 0, or CHILD_INVALID or CHILD_HOST_ERROR with the reason in `why`. */
 #include "workload/runtime/runsecrets.h"
 
 /* Reads the secrets, if the intent has any. For a plain process, also adds them to its environment and writes their

@@ -43,6 +43,7 @@ struct container_device {
     gid_t gid;
 };
 
+/* All inputs of config.json. `intent` is kithd's specification of the instance. */
 struct container_plan {
     const struct run_intent *intent;
     const struct image_config *image;

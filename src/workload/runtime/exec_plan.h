@@ -25,8 +25,8 @@ bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, str
 char **exec_plan_env(const struct exec_plan *p, const struct pair *service, uint32_t service_n,
                      uint32_t runner, struct arena *mem);
 
-/* Like exec_plan(), for kith-profile, which is in kith-run's directory and runs with the daemon's privileges. A zero
- * instance id selects the daemon. */
+/* Like exec_plan_build(), for kith-profile, which is in kith-run's directory and runs with the daemon's privileges.
+ * A zero instance id selects the daemon. */
 bool exec_plan_profile(const struct exec_plan *p, uint32_t duration_ms, char ***ret_argv,
                        char ***ret_env, struct arena *mem);
 

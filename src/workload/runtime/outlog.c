@@ -11,6 +11,8 @@
 #define CLOCK_STEP_MS                                                                              \
     1000 /* A larger backward step of the clock starts a new segment. A smaller one is clamped. */
 
+/* The log is a series of segment files. Each has an index file of marks: entries that give the time and the stream
+ * of the output from an offset on. */
 struct outlog {
     int dir_fd;
     int data_fd;  /* -1: the current segment could not be created */

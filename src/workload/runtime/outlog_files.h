@@ -20,7 +20,7 @@
 #define OUTLOG_MARK_BYTES 16
 #define OUTLOG_COPY_MAX   (32u << 20) /* limits how long a copy blocks reading the service's output */
 
-/* Describes the output from `offset` to the next mark. */
+/* An index entry: the time and the stream of the output from `offset` to the next mark. */
 struct outlog_mark {
     uint64_t offset;
     int64_t wall_ms;

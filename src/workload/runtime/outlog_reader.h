@@ -25,7 +25,8 @@ struct outlog_reader {
     struct outlog_segments segments;
     struct buf text, marks;
     uint64_t text_offset;
-    size_t mark; /* index of the mark that describes `next` */
+    /* Position in `marks`, the index entries with times and streams, of the entry for `next`. */
+    size_t mark;
 };
 
 /* Opens the reader at offset 0. Returns false if the directory has no output; *r then needs no close. */

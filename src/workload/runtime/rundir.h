@@ -32,7 +32,8 @@
 /* The descriptor on which kith-run reports the start, once: "+", or "-" and the reason. A trailing NUL marks a
  * problem of this host, such as a full disk. */
 #define RUNDIR_FD_REPORT 3
-/* Follows the "+" if run_intent.hears is set: the pid and the start time, as in the file `state`. */
+/* Follows the "+" if kithd asked for an early report (run_intent.hears): the pid and the start time, as in the file
+ * `state`. */
 #define RUNDIR_STARTED_FORMAT "%" PRIu32 " %" PRId64
 /* Prefix of progress messages, such as for an image fetch. Any number may precede the result. */
 #define RUNDIR_PROGRESS '*'
@@ -67,7 +68,8 @@ int rundir_sync(const char *dir);
 /* Reads a whole file into `mem`. The result is empty if the file is missing, unreadable or too large. */
 struct bytes rundir_read(const char *dir, const char *file, struct arena *mem);
 
-/* Each decodes one file into `mem`. They return false if it is missing or invalid. */
+/* Each decodes one file into `mem`, and returns false if it is missing or invalid. The intent specifies what to run,
+ * the state identifies the running processes, and the source names the service that the output belongs to. */
 bool rundir_intent(const char *dir, struct run_intent *ret, struct arena *mem);
 bool rundir_state(const char *dir, struct run_state *ret, struct arena *mem);
 /* Zeroes *ret on failure. */

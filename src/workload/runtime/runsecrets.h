@@ -33,7 +33,8 @@ bool runsecrets_have_files(const struct run_secrets *all);
  * the path of its file. */
 struct pair runsecrets_variable(const struct run_secrets *all, uint32_t number, bool in_container,
                                 struct arena *mem);
-/* Adds the secrets to the environment of a plain process's intent. That intent must never be stored afterwards. */
+/* Adds the secrets to the environment in `intent`, the specification of a plain (non-container) process. That intent
+ * must never be stored afterwards. */
 void runsecrets_add(struct run_intent *intent, const struct run_secrets *all, struct arena *mem);
 
 char *runsecrets_directory(const struct ulid *instance, struct arena *mem);

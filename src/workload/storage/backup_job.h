@@ -22,6 +22,8 @@
 #define BACKUP_STAMP    "stamp"
 #define BACKUP_RESTORE  "restore"
 
+/* `order` is kithd's request. It is about one slot (a replica position of a service), and lists the parts of the
+ * backup: the slot's data directory and volumes. */
 struct backup_job {
     struct backup_order order;
     const char *data, *kith_run;

@@ -34,7 +34,8 @@ static bool sweep_workspaces(struct backup_job *job)
     return ok;
 }
 
-/* Names of parts come from service specifications, which other peers have written. */
+/* Validates the names of the parts (the directories to back up), because they come from service specifications that
+ * other hosts have written. */
 static bool has_valid_parts(struct backup_job *job)
 {
     for (uint32_t i = 0; i < job->order.parts_n; i++) {

@@ -1,7 +1,9 @@
 #ifndef KITH_BACKUP_POOL_H
 #define KITH_BACKUP_POOL_H
 /*
- * The host's pool (workload/runtime/storage_layout.h): its creation, mount, growth and removal, and its subvolumes.
+ * The pool is the btrfs file system, usually in an image file, where a host stores volumes that have snapshots or
+ * standby copies (workload/runtime/storage_layout.h). This module creates, mounts, grows and removes it, and manages
+ * its subvolumes. A set is a group of volumes that share one subvolume.
  *
  * The image is preallocated, because a full disk below a sparse one makes the whole pool read-only. An image that
  * exists is never formatted again. The pool stays mounted when kithd exits, since services go on using it.
@@ -9,7 +11,7 @@
  * A host that cannot use btrfs gets a plain pool (pool_plain.h), whose subvolumes are directories. That is decided when
  * the pool is created, and never where an image or its mount point exists.
  *
- * A function that returns false has set the job's reason.
+ * A function that returns false has set the error in job->why.
  */
 #include "workload/storage/backup_job.h"
 

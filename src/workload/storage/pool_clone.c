@@ -40,7 +40,8 @@ static bool copy_tree(struct backup_job *job, const char *source, const char *ta
     return false;
 }
 
-/* Makes `draft` a link to a copy in the set. */
+/* Copies `source` into the subvolume of the set (a group of volumes that are snapshotted together), and makes the
+ * temporary name `draft` a link to the copy. */
 static bool copy_into_set(struct pool_set *s, const char *source, const char *draft)
 {
     struct backup_job *job = s->job;
@@ -83,5 +84,6 @@ bool pool_clone_run(struct backup_job *job)
                               : !copy_into_set(&s, source, draft))
         return false;
     buf_reset(&job->why);
+    /* Renames `draft` into place, and records the volume's id as the identity of its data. */
     return lineage_install(draft, path, &to.volume, &found, &job->why) == 0;
 }

@@ -16,7 +16,7 @@
 #define STAMP        "stamp"
 #define SLOW_PASS_US (2 * KITH_SEC) /* after a slower pass much may have changed, so run another */
 
-/* Other tasks write these without the lock of the set. */
+/* Excluded from the mirror, because other tasks write these files without taking the lock. */
 static const char *const working_files[] = {".*" POOL_INCOMING, ".*" POOL_RETIRED, NULL};
 
 struct mirror {
@@ -25,7 +25,7 @@ struct mirror {
     int64_t since_s; /* the mirror has all changes before this time; 0: unknown */
 };
 
-/* ---- the stamp ---- */
+/* ---- the stamp: a file that records `since_s` ---- */
 
 /* The mirror may not have been synced, so its stamp is valid only within one boot. */
 static const char *identity_of(const struct mirror *m)
@@ -102,7 +102,8 @@ static bool copy_live(struct mirror *m)
     return write_stamp(m, offset_us);
 }
 
-/* The pause does not reach every process: `kith exec` is one example. */
+/* Copies while the services are paused or stopped, then checks that nothing was written meanwhile. The pause does
+ * not reach every process: `kith exec` is one example. */
 static bool copy_at_rest(struct mirror *m)
 {
     kith_time began_us = clock_wall_us();

@@ -1,10 +1,11 @@
 #ifndef KITH_BACKUP_POOL_MIRROR_H
 #define KITH_BACKUP_POOL_MIRROR_H
 /*
- * The crash-consistent copy of a generation from which a plain pool (pool_plain.h) makes its snapshots.
+ * A host without btrfs (a plain pool, pool_plain.h) makes its snapshots from a mirror: a crash-consistent copy of the
+ * live volumes.
  *
- * It is updated while the services run (local_copy.h). If they have written nothing meanwhile, that is all. Otherwise
- * kithd has to repeat the order with the instances to pause (core/control/storage/copy_pause.h), for one more pass.
+ * The mirror is updated while the services run (local_copy.h). If they have written anything meanwhile, kithd has to
+ * repeat its request with the instances to pause (core/control/storage/copy_pause.h), for one more pass.
  *
  * A file that has changed is replaced and never overwritten, so snapshots can have hard links to the mirror's files.
  */

@@ -1,8 +1,9 @@
 #ifndef KITH_BACKUP_POOL_PLAIN_H
 #define KITH_BACKUP_POOL_PLAIN_H
 /*
- * The pool of a host that cannot use btrfs: the same layout (workload/runtime/storage_layout.h) in plain directories.
- * Only pool.c decides whether it is used.
+ * The pool (the storage for volumes with snapshots) of a host that cannot use btrfs: the same layout
+ * (workload/runtime/storage_layout.h) in plain directories. Only pool.c decides whether it is used. A set is a group of
+ * volumes that are snapshotted together, and a generation is a writable tree of them.
  *
  * Read-only snapshots share unchanged files by hard links. A writable one is a full copy. Trees are created and deleted
  * by a rename from or to SET/draft/d, so the caller must hold the lock of the set.

@@ -160,7 +160,8 @@ static bool prepare_target(struct pool_set *s, const struct header *h, const cha
     return pool_subvolume_create(&s->pool, path);
 }
 
-/* Under root, services run as other users than an unprivileged sender, who must not own a generation here either. */
+/* Checks that the files can get correct owners here. A root receiver refuses an unprivileged sender: its services
+ * run as other users than the sender, whose uid must not own the volumes here. */
 static bool check_owners(struct backup_job *job, enum owners owners)
 {
     if (geteuid() == 0)

@@ -1,7 +1,9 @@
 #ifndef KITH_BACKUP_POOL_SET_H
 #define KITH_BACKUP_POOL_SET_H
 /*
- * The directory of one copy set in the pool (workload/runtime/storage_layout.h).
+ * The directory of one copy set in the pool, the host's storage with snapshots (workload/runtime/storage_layout.h). A
+ * copy set is a group of volumes that share one subvolume, so that one snapshot captures them all. A generation is one
+ * writable version of that subvolume, and the home is the host that has the current one. `order` is kithd's request.
  *
  * Names that start with a dot and end in one of the suffixes below are working files. They are stored next to the
  * volumes, because btrfs renames only within a subvolume.

@@ -1,10 +1,12 @@
 #ifndef KITH_BACKUP_POOL_SNAPSHOTS_H
 #define KITH_BACKUP_POOL_SNAPSHOTS_H
 /*
- * Carries out a snapshot_order (core/control/storage/snapshot_home.h). It may be killed at any point, and repeated.
+ * Creates, restores and deletes named snapshots of a set (a group of volumes in one subvolume), as a snapshot_order
+ * from kithd requests (core/control/storage/snapshot_home.h). The task may be killed at any point, and repeated.
  *
- * The snapshots are read-only subvolumes SET/saved/ID. A restore prepares a writable one next to them, and exchanges it
- * with the generation atomically. The label is a file in the generation, so every snapshot and every copy has it.
+ * The snapshots are read-only subvolumes SET/saved/ID. A restore prepares a writable one next to them, and atomically
+ * exchanges it with the generation, the set's live subvolume. The label is a metadata file (struct data_label) in the
+ * generation, so every snapshot and every copy has it.
  */
 #include "workload/storage/backup_job.h"
 

@@ -12,10 +12,11 @@
 #include <string.h>
 #include <unistd.h>
 
-/* ---- claims ---- */
+/* ---- turning a data directory into a volume ---- */
 
-/* Gives a data directory the lineage that it has as a volume (core/control/storage/directory_volumes.h), creating
- * the directory if needed. Existing data is adopted, or retained under another name if the order has `empty` set. */
+/* Records the volume's id as the data directory's lineage, the id of its data
+ * (core/control/storage/directory_volumes.h), creating the directory if needed. Existing data is adopted, or
+ * retained under another name if the order has `empty` set. */
 
 static bool pool_claim_directory(struct pool_set *s)
 {

@@ -3,13 +3,15 @@
 /* The tasks that read a repository, and the replacement of the data. proto/backup.toml describes them. */
 #include "workload/storage/backup_job.h"
 
-/* The snapshot has to have exactly the service's parts, so that no restore is partial. */
+/* Downloads a snapshot next to the current data. Its parts (the data directory and the volumes) must be exactly the
+ * service's, so that no restore is partial. */
 bool restoring_fetch(struct backup_job *job);
-/* On failure, tries to move the previous data back. */
+/* Replaces the data with the download. On failure, tries to move the previous data back. */
 bool restoring_replace(struct backup_job *job);
 
 /* Appends a snapshot_list. */
 bool restoring_list(struct backup_job *job, struct buf *out);
+/* Reads the newest backup of the secrets, if there is one, into job->result. */
 bool restoring_secrets(struct backup_job *job);
 
 #endif

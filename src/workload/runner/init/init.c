@@ -32,7 +32,7 @@ struct call { /* a command that runs next to the service */
 };
 
 struct init {
-    int signals, listener, owner; /* owner: kith-run's connection */
+    int signals, listener, owner; /* runner_fd: kith-run's connection */
     char command;                 /* INIT_CALL_GO, INIT_CALL_ENDED if kith-run is gone, or 0 */
     long grace_ms;
     pid_t first;

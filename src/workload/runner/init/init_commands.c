@@ -69,7 +69,7 @@ pid_t call_parent(pid_t pid)
     return name_end != NULL && sscanf(name_end + 1, " %*c %d", &parent) == 1 ? parent : 0;
 }
 
-/* Their orphans are reparented to this process, and killed in the next round. */
+/* Kills the direct children. Their orphans are reparented to this process, and killed in the next round. */
 static void kill_children(void)
 {
     DIR *d = opendir("/proc");

@@ -1,8 +1,8 @@
 #ifndef KITH_RUNNER_INIT_SEALED_WORDS_H
 #define KITH_RUNNER_INIT_SEALED_WORDS_H
 /*
- * Arguments that may contain passwords. runc stores its configuration in a file, so that has only placeholders, and the
- * real arguments arrive over the connection (INIT_CALL_WORD).
+ * Expands sealed words: command-line arguments that may contain passwords. runc stores its configuration in a file, so
+ * the configuration has only placeholders, and kith-run sends the real arguments over its connection (INIT_CALL_WORD).
  */
 #include <stdbool.h>
 
