@@ -38,8 +38,8 @@ struct seen {
 
 /* When a host last saw each service healthy. An instance that starts on that host may rely on this for a while. */
 
-/* Allows for the claim and the disk write between the decision to start an instance and its start. A full or slow
- * disk can delay the start indefinitely, so the time is then measured at the beginning of that wait. */
+/* Allows for the port reservation and the disk write between the decision to start an instance and its start. A full
+ * or slow disk can delay the start indefinitely, so the time is then measured at the beginning of that wait. */
 #define HEALTHY_WINDOW (10 * KITH_SEC)
 
 struct healthy {

@@ -52,6 +52,7 @@ void check_acknowledged(struct check *c, uint32_t host, kith_time now_us,
 /* Call after convergence. Compares one peer's state with everything that was ever on disk or acknowledged. */
 void check_final(struct check *c, uint32_t host, kith_time now_us, const struct state *state);
 
+/* Records a violation. */
 void check_violation(struct check *c, uint32_t host, kith_time now_us, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 /* The first CHECK_VIOLATIONS_MAX messages. */

@@ -28,7 +28,7 @@ void churn_free(struct churn *c); /* accepts NULL */
 
 /* Returns false for any other kind of fault, which is left to plan_begin(). */
 bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us);
-/* SIM_CHURN and SIM_CLIENT. */
+/* Handles a SIM_CHURN or SIM_CLIENT item of the event queue. */
 void churn_item(struct churn *c, const struct sim_item *item);
 void churn_reply(struct churn *c, uint64_t route, struct bytes frame, kith_time now_us);
 /* After each step of a host, before its effects are executed. */

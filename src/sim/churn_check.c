@@ -79,6 +79,7 @@ static struct proposal *proposal_of(struct churn_check *c, struct bytes record)
     return p;
 }
 
+/* `value` is a held_row: the Paxos proposal that the host has accepted. */
 static void note_accepted(struct churn_check *c, uint32_t host, struct bytes value,
                           struct arena *mem)
 {

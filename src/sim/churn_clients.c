@@ -32,8 +32,8 @@ struct client {
     uint64_t highest; /* the highest acknowledged count when the request was sent */
     uint32_t key;     /* index of the plain write's key */
 
-    struct ulid session;  /* zero: none */
-    bool watched;         /* the session ends when its host fails, and has a LockDelay of one TTL */
+    struct ulid session; /* zero: none */
+    bool watched; /* the session ends when its host fails, and has a LockDelay of SESSION_TTL */
     kith_time renewed_us; /* when the last successful open or renew request was sent */
     bool holds;           /* it got the lock, and has not tried to release it */
     kith_time lost_us;    /* when another client got the lock; 0 if none did */

@@ -20,7 +20,7 @@ struct churn_clients;
 struct churn_clients *churn_clients_new(struct site_world *w, kith_time from_us);
 void churn_clients_free(struct churn_clients *all);
 
-/* SIM_CLIENT. */
+/* Handles SIM_CLIENT: runs the next action of the host's client. */
 void churn_clients_act(struct churn_clients *all, uint32_t host, kith_time now_us);
 void churn_clients_reply(struct churn_clients *all, uint64_t route, struct bytes frame,
                          kith_time now_us);

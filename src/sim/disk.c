@@ -33,7 +33,7 @@ struct disk_pool {
 
 struct entry {
     TREE_ENTRY(entry) by_key;
-    const struct store_write *write; /* points into a struct stored */
+    const struct store_write *write; /* points into a struct shared_write */
 };
 
 static int entry_compare(const struct entry *a, const struct entry *b)

@@ -1,8 +1,9 @@
 #ifndef KITH_SIM_DISK_H
 #define KITH_SIM_DISK_H
 /*
- * A host's durable storage: what the store would hold after a crash. Batches are applied whole and
- * in order, as LMDB's transactions are; a batch takes time, and until it is done it may be lost.
+ * A simulated host's durable storage: what the store would hold after a crash. Batches of writes are applied atomically
+ * and in order, like LMDB transactions. A batch takes time, and may be lost until it completes. Its token is its
+ * sequence number within one run of the daemon.
  */
 #include "core/wire/effect.h"
 #include "core/wire/event.h"

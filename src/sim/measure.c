@@ -118,7 +118,7 @@ static bool all_restarted(const struct measure *m)
     return true;
 }
 
-/* Completes the pending marks if the cluster has one view. */
+/* Stops the running view timers if the cluster has one view. */
 static void complete_marks(struct measure *m, kith_time now_us)
 {
     bool waits = false;
@@ -492,7 +492,7 @@ static bool skim_envelope(struct bytes frame, unsigned *lane, unsigned *kind)
     return *lane < MEASURE_LANES && *kind < MEASURE_KINDS;
 }
 
-/* Records the time of the first failure report after a death. */
+/* Records the time of the first failure report (a `miss` message) after a death. */
 static void observe_failure_report(struct measure *m, struct bytes frame, kith_time now_us)
 {
     struct measured_host key;

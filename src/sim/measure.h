@@ -100,6 +100,7 @@ struct measure_row {
     double mean, p50, p99, p999, max;
 };
 
+/* A verdict is the replicated row in which `writer` declares `subject` dead. */
 struct measure_false_verdict {
     uint32_t subject, writer;
     kith_time at_us;

@@ -74,7 +74,8 @@ struct mark {
     struct mark *next;
     const char *what;
     kith_time at_us;
-    kith_time after_us; /* time until one view; -1 while pending */
+    /* Time until all hosts have the correct view of the members; -1 while pending. */
+    kith_time after_us;
 };
 
 struct measure {
@@ -96,6 +97,8 @@ struct measure {
     /* At healing: partitioned pairs, and those still considered alive. */
     uint64_t split_pairs, split_unseen;
     struct ages load_ages, needed_ages;
+    /* Counts of verdicts (declarations of death): all; the false ones; the false ones that were not within a second
+     * of the subject resuming from a pause; and acceptances of false ones by other hosts. */
     uint64_t verdicts, false_n, late_n, false_held;
     kith_time applied_us;            /* time of the last apply; 0 if none */
     struct spread *placed, *healthy; /* of slots; NULL before the first apply */

@@ -43,7 +43,8 @@ void moves_begin(struct sim_queue *queue, const struct effect_move_data *e, uint
     buf_deinit(&encoded);
 }
 
-/* Moves the directory if this is the last pass. Returns false if the source has no data. */
+/* Copies the directory if this is the last pass. Returns false if the source has no data. Sets *ret_retained to the
+ * id of other data that was set aside on the target, if any. */
 static bool complete_pass(struct sim_data_dirs *dirs, uint32_t from, const struct sim_item *item,
                           struct ulid *ret_retained)
 {

@@ -11,7 +11,7 @@ struct plan_fault {
     enum fault kind;
     kith_time duration_us;
     uint32_t host; /* 0-based host index */
-    uint32_t to;   /* for partitions: separates hosts `who` to `to` - 1 from the rest */
+    uint32_t to;   /* for partitions: separates hosts `host` to `to` - 1 from the rest */
     int64_t value; /* loss in ppm, latency or clock step in us, or a partition's enum shape */
 };
 

@@ -79,6 +79,8 @@ static struct lineage *lineage_of(struct sim_data_dirs *dirs, const struct ulid 
     return &dirs->lineages[dirs->lineages_n++];
 }
 
+/* In the effect, `data` is the expected lineage, `data_counts` enables lineage tracking, `state` means that the data
+ * must not be lost, and `anew` requests a start with empty data. */
 const char *sim_data_dirs_start(struct sim_data_dirs *dirs, uint32_t host,
                                 const struct effect_start *e, struct event_started *ret)
 {

@@ -1,8 +1,12 @@
 #ifndef KITH_SIM_DATA_DIRS_H
 #define KITH_SIM_DATA_DIRS_H
 /*
- * The data directories of virtual hosts, by the rules of daemon/lineage.h. Every start writes to the directory that it
- * finds. That reveals when an instance gets an outdated copy of its data, or no data although some exists.
+ * The data directories of virtual hosts, by the rules of daemon/lineage.h. A slot is one position of a service. A
+ * lineage is one history of a slot's data, and all its copies have the same id. A retained directory was set aside
+ * because another lineage took its slot.
+ *
+ * Every instance start writes to the directory that it finds. That reveals when an instance gets an outdated copy of
+ * its data, or no data although some exists.
  */
 #include "core/wire/effect.h"
 #include "core/wire/event.h"

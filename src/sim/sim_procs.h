@@ -65,7 +65,7 @@ bool sim_procs_lease_expires(struct sim_procs *p, const struct ulid *instance, k
 void sim_procs_power_off(struct sim_procs *p, kith_time now_us);
 /* Makes a random process exit or, with `unhealthy`, fail its checks for a while. Returns false if none runs. */
 bool sim_procs_fail_one(struct sim_procs *p, bool unhealthy, kith_time now_us);
-/* Simulates another program binding a port: the next claim fails once. */
+/* Simulates another program binding a port: the next port reservation fails once. */
 void sim_procs_take_port(struct sim_procs *p);
 size_t sim_procs_running(const struct sim_procs *p);
 

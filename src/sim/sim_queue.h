@@ -15,7 +15,7 @@ enum sim_kind {
     SIM_IDLE,            /* an idle connection may be closed; a: connection */
     SIM_LINK,            /* a host is notified that its connection opened or closed */
     SIM_DISK,            /* a store batch is done */
-    SIM_CLAIMED,         /* a port claim completes; data: instance */
+    SIM_CLAIMED,         /* a port reservation completes; data: instance */
     SIM_STARTED,         /* a process has started; data: instance */
     SIM_EXITED,          /* a process has exited; data: instance */
     SIM_CHECKED,         /* a check completes; data: instance */
@@ -29,7 +29,7 @@ enum sim_kind {
     SIM_RESUME,          /* a paused host resumes */
     SIM_PAUSE,           /* a repeating pause; a, b: range of durations, c: generation */
     SIM_BOUNCE,          /* a host's daemon is killed; a SIM_BOOT follows */
-    SIM_MARK,            /* start measuring the time until one view; a: enum sim_mark */
+    SIM_MARK,            /* start timing until all hosts agree on the members; a: enum sim_mark */
     SIM_FAULT,           /* the next fault begins */
     SIM_CHURN,           /* a later part of a fault, or a command: churn.c */
     SIM_FAULT_END,       /* a fault ends */
@@ -47,7 +47,7 @@ struct sim_item {
     uint64_t order;
     enum sim_kind kind;
     uint32_t host;     /* the target host */
-    uint32_t run;      /* the daemon's run when scheduled; items of earlier runs are stale */
+    uint32_t run;      /* the daemon's generation when scheduled; items of earlier ones are stale */
     uint64_t a, b, c;  /* arguments, depending on `kind` */
     struct bytes data; /* owned by the queue until popped, then by the caller */
 };

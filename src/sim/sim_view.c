@@ -48,7 +48,8 @@ static void add_once(struct ulid *list, size_t *n, const struct ulid *id)
 }
 
 /* Returns whether the instance stays in use while its daemon is down: the daemon announced a restart, or a
- * coordinator found that the instance still responds. */
+ * coordinator found that the instance still responds, and recorded the host's incarnation in the placement's
+ * `answers`. */
 static bool is_responding(const struct state *state, const struct members *members,
                           const struct ulid *node, const struct ulid *instance,
                           const struct instance_row *i)
@@ -343,6 +344,7 @@ bool sim_view_describe_stop(const struct state *state, const struct members *mem
     /* An instance that is already draining keeps this reason when its service is stopped. */
     ret->for_update = bytes_equal_str(i.reason, "restarts with a new specification") &&
                       (!row || s.desired == DESIRED_RUNNING);
+    /* `served` is the number of healthy instances before the update plus 1, or 0 if unknown. */
     ret->healthy_before = row && s.served ? s.served - 1 : 0;
     ret->slot = i.slot.len == 4 ? i.slot.data[3] : 0; /* simulated services are small */
     ret->started_ms = i.started_ms;

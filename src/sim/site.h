@@ -1,8 +1,9 @@
 #ifndef KITH_SIM_SITE_H
 #define KITH_SIM_SITE_H
 /*
- * One virtual host: its keys, disk, processes and clocks, and its daemon, if that is running. It turns simulated
- * occurrences into events, and carries out effects. It makes no decisions.
+ * A site is one virtual host: its keys, disk, processes and clocks, and its daemon, if that is running. It turns
+ * simulated occurrences into events for the daemon's state machine, and carries out the resulting effects. It makes no
+ * decisions.
  */
 #include "core/peer/peer.h"
 #include "core/pki/keys.h"
@@ -45,6 +46,7 @@ struct site_world {
     struct churn *churn; /* NULL: none */
     bool all_founders;   /* every host has a founder's token, not only the first */
     bool replaces;       /* hosts are replaced, and the old ones are forgotten only after healing */
+    /* The node ids of the hosts that were replaced. */
     struct ulid *gone;
     uint32_t gone_n;
     uint64_t pauses; /* generation of the random pauses; incrementing it cancels them */
@@ -53,6 +55,7 @@ struct site_world {
     struct site **sites;
     struct ulid cluster;
     struct sign_pair issuer;
+    /* The ring key, which all hosts of the cluster share. */
     struct curve_pair ring;
     struct buf *trace; /* every step as text; NULL: none is kept */
     uint64_t hash;     /* of all events and effects so far */
@@ -89,6 +92,7 @@ void site_repair(struct site *s); /* clears clock and disk faults */
 bool site_is_running(const struct site *s);
 bool site_is_working(const struct site *s); /* running and not paused */
 bool site_paused(const struct site *s, kith_time *ret_until_us);
+/* Returns a number that increases whenever the daemon starts or exits. */
 uint32_t site_run(const struct site *s);
 kith_time site_wall(const struct site *s, kith_time now_us);
 struct disk *site_disk(struct site *s);

@@ -205,7 +205,7 @@ static bool read_member(struct reader *r, json_t *object, unsigned depth)
     return value != NULL;
 }
 
-/* Call after the opening bracket. Takes ownership of `all`, an empty array or object. */
+/* Call after the opening bracket. Takes ownership of `items`, an empty array or object. */
 /* NOLINTNEXTLINE(misc-no-recursion): JSON_EXACT_DEPTH_MAX at most */
 static json_t *read_items(struct reader *r, json_t *all, unsigned depth)
 {

@@ -336,7 +336,7 @@ static bool validate_node(struct schema_cursor *at)
     return ret;
 }
 
-/* Validates at->value against `schema`. Overwrites at->node. */
+/* Validates cur->value against `schema`. Overwrites cur->node. */
 static bool validate_against(struct schema_cursor *at, const json_t *schema)
 {
     const struct schema_scope *up = at->scope;

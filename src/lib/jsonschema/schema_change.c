@@ -1,4 +1,5 @@
-/* For each rule of the new schema, the proof searches the old schema for constraints that imply it. */
+/* For each rule of the new schema (`next`), the proof searches the old schema for constraints (`given`) that imply
+ * it. */
 #include "lib/jsonschema/schema_change.h"
 
 #include "lib/jsonschema/schema_example.h"

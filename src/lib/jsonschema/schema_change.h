@@ -1,8 +1,8 @@
 #ifndef KITH_CALLS_SCHEMA_CHANGE_H
 #define KITH_CALLS_SCHEMA_CHANGE_H
 /*
- * Checks whether a new version of a schema accepts every value that the old one accepted. If so, the new version of a
- * function may serve callers of the old one.
+ * Checks whether a new version of a schema accepts every value that the old version accepted. If so, an RPC function
+ * with the new schema may serve callers that use the old one.
  *
  * SCHEMA_COMPATIBLE is proved rule by rule. SCHEMA_INCOMPATIBLE has a counterexample that was tested against both
  * versions. SCHEMA_UNDECIDED is for the remaining cases, which cannot be decided quickly.

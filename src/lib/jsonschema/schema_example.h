@@ -7,7 +7,7 @@
 #include "lib/base/rng.h"
 #include "lib/jsonschema/json_schema.h"
 
-/* Returns a new reference. Also tries the property names of the schema `also`. */
+/* Returns a new reference. Also tries the property names of the schema `other`. */
 json_t *schema_example(const struct json_schema *s, const struct json_schema *also,
                        struct rng *rng);
 

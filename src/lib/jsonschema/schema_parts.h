@@ -152,6 +152,7 @@ struct schema_keyword {
     /* NULL if the keyword asserts nothing itself. */
     bool (*check)(struct schema_cursor *at, const struct schema_rule *rule);
     unsigned types; /* the value types that it applies to */
+    /* Flags of enum schema_inside. */
     unsigned inside;
     enum { ANY_DRAFT, ONLY_7, ONLY_2020 } draft;
 };

@@ -3,11 +3,11 @@
 /* Finds the address at which other hosts reach this one. */
 #include "lib/base/arena.h"
 
-/* Returns the source address of packets to this seed (HOST[:PORT]), or NULL if it cannot be determined. */
+/* Returns the source address of packets to `seed`, another host as HOST[:PORT], or NULL if it cannot be determined. */
 char *own_addr_towards(struct arena *mem, struct bytes seed);
 
-/* Returns the host's only address that is neither loopback nor IPv6 link-local. Returns NULL if there are none or
- * several; *ret_all lists them. */
+/* Returns the host's only address that is neither loopback nor IPv6 link-local. IPv6 counts only if there is no such
+ * IPv4 address. Returns NULL if there are none or several; *ret_all lists them. */
 char *own_addr_only(struct arena *mem, char **ret_all);
 
 #endif

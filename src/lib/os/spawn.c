@@ -237,7 +237,7 @@ static int read_output(struct buf *out, int fd, size_t max_bytes, kith_time unti
     return EFBIG;
 }
 
-/* Leaves the child to be reaped. */
+/* Returns false if the child still runs at the deadline. Does not reap the child. */
 static bool exits_by(pid_t pid, kith_time until_us)
 {
     siginfo_t info = {0};

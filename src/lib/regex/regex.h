@@ -17,8 +17,8 @@ struct regex;
  * or too long. */
 const struct regex *regex_compile(struct bytes text, struct arena *mem);
 
-/* For long texts that need not be UTF-8. `steps` then bounds a whole search, instead of the attempt at each
- * position. On error, returns NULL and sets *ret_why. */
+/* Like regex_compile(), for long texts that need not be UTF-8. The `steps` of regex_find() then bounds a whole
+ * search, instead of the attempt at each position. On error, returns NULL and sets *ret_why. */
 const struct regex *regex_for_lines(struct bytes text, struct arena *mem, const char **ret_why);
 
 /* Compiles JavaScript syntax, which JSON Schema uses, for searching valid UTF-8. On error, returns NULL and appends

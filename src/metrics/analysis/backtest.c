@@ -57,6 +57,7 @@ static const struct history_values_series *find_sibling(const struct history_val
     return NULL;
 }
 
+/* A value in a history response is the measurement plus 1, and 0 is a gap. */
 static void append_value(struct metric_value *values, uint32_t *n,
                          const struct history_values_series *s, uint32_t step)
 {
@@ -77,7 +78,8 @@ static uint64_t count_starting(const struct history_values *h, uint32_t step)
     return 0;
 }
 
-/* The history has only the number of instances that were starting. The busiest ones are assumed to be those. */
+/* Marks the CPU metrics of starting instances. The history has only their number, so the busiest instances are
+ * assumed to be starting. */
 static void mark_starting(struct metric_value *values, uint32_t n, uint64_t starting)
 {
     for (; starting; starting--) {
@@ -94,7 +96,8 @@ static void mark_starting(struct metric_value *values, uint32_t n, uint64_t star
     }
 }
 
-/* work_measure() needs the metrics in the order in which a daemon reports them. */
+/* Adds one host's load to each step. The metrics are ordered as a daemon reports them, because work_measure()
+ * depends on that. */
 static void add_load(struct backtest *b, const struct history_values *h, struct arena *mem)
 {
     struct metric_value *values = arena_array(mem, h->series_n + 1, sizeof(*values));

@@ -8,7 +8,7 @@
 #define COST_TAG            "cost"
 #define COST_MAX            1000000000.0
 #define DEFAULT_IN_TIME_PPM 990000 /* for a service without an availability SLO */
-/* Per span. A step counts in full even if the cluster is younger, so long steps would exaggerate a short outage. */
+/* A step counts in full even if the cluster is younger, so long steps would exaggerate a short outage. */
 #define STEPS 1440
 
 struct get_history slo_query(const char *pattern, uint32_t span, int64_t now_ms, struct arena *mem)

@@ -13,7 +13,7 @@
 #define SLO_AVAILABLE_SERIES "service/*/available"
 #define SLO_IN_TIME_SERIES   "instance/*/*/in_time"
 
-/* The responses for one of sla_spans. */
+/* The responses for one reporting period (span) of sla_spans. */
 struct slo_history {
     const struct history_values **responses;
     uint32_t responses_n;

@@ -87,7 +87,8 @@ static struct growth growth_of(const double *free_bytes, size_t n)
     return g;
 }
 
-/* Finds by bisection the day on which `left` bytes are used up, for growth `side` standard deviations from the mean. */
+/* Finds by bisection the day on which `left` bytes are used up, for growth `sigmas` standard deviations from the
+ * mean. */
 static uint32_t days_until_used(const struct growth *g, double left, double side)
 {
     double low = 0, high = CAPACITY_DAYS_MAX;

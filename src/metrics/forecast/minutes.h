@@ -30,6 +30,7 @@ struct minutes {
     /* Mean absolute forecast error, and the multiple of it that gives the p90. */
     float error, p90_factor;
     struct profile day, week;
+    /* The normal equations of the ridge regression (ridge.h). */
     double a[RIDGE_CELLS(MINUTES_FEATURES)], c[MINUTES_FEATURES];
     struct minutes_prediction past[MINUTES_AHEAD_MAX + 1];
     /* Results of minutes_add(): */

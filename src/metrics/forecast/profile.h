@@ -15,7 +15,7 @@ struct profile {
     uint16_t current;   /* the interval being accumulated */
     uint32_t current_n; /* number of values accumulated */
     float current_sum;  /* their sum */
-    uint8_t plain;      /* an interval uses the arithmetic mean for its first `plain` periods */
+    uint8_t plain;      /* an interval uses the arithmetic mean for its first `warmup` periods */
     float weight;       /* EWMA weight of each later period */
     uint8_t seen[PROFILE_PARTS_MAX / 2]; /* periods seen per interval, capped at 15; 4 bits each */
     float mean[PROFILE_PARTS_MAX];

@@ -32,6 +32,7 @@ struct series_forecast { /* in the units of the history */
     uint32_t hours_error;
 };
 
+/* Computes ret[i] for the series in columns[i] of the history, for each of the `n` columns. */
 void series_forecast_read(const struct history *h, const uint32_t *columns, size_t n,
                           uint64_t now_s, struct series_forecast *ret);
 

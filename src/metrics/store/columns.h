@@ -1,6 +1,7 @@
 #ifndef KITH_HISTORY_COLUMNS_H
 #define KITH_HISTORY_COLUMNS_H
-/* Assigns series to the columns of the rows: an index by name, and the choice of a column to reuse for a new series. */
+/* In the history file (layout.h), a row holds the values of all series at one time, one column per series. This
+ * module assigns the columns: it has an index by name, and chooses a column to reuse for a new series. */
 #include "metrics/store/history.h"
 
 #define COLUMNS_NONE UINT32_MAX
@@ -9,7 +10,7 @@ struct columns {
     struct layout_entry *entries; /* points into the file */
     uint32_t max, count;
     uint16_t *by_name; /* the columns in use, sorted by name */
-    uint32_t *seen;    /* per column: the last row of ring 0 that it was written in */
+    uint32_t *seen; /* per column: the last row of the finest ring buffer that it was written in */
 };
 
 /* Frees the columns of damaged entries. */
@@ -17,8 +18,9 @@ void columns_init(struct columns *c, const struct layout *l);
 void columns_deinit(struct columns *c);
 
 uint32_t columns_find(const struct columns *c, struct bytes name);
-/* Assigns a column to a new series: a free one, or one that was written neither in row `number` nor in the previous
- * row. Returns COLUMNS_NONE if there is none. */
+/* Assigns a column to a new series: a free one, or one that was written neither in row number `row` nor in the
+ * previous row. `since` is the series' first row in each ring buffer. Returns COLUMNS_NONE if there is no such
+ * column. */
 uint32_t columns_assign(struct columns *c, const struct history_point *p, uint32_t number,
                         const uint32_t since[LAYOUT_RINGS]);
 

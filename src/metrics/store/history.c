@@ -13,6 +13,7 @@ const struct layout_shape history_shape = {
 
 /* ---- opening ---- */
 
+/* Returns the highest row number in a ring, or 0. A mark is a row's header: its number, time and checksums. */
 static uint32_t find_newest(const struct layout *file, unsigned ring)
 {
     uint32_t newest = 0;

@@ -23,7 +23,8 @@
 #define LAYOUT_COLUMNS_MAX 4096u
 #define LAYOUT_ROWS_MAX    65536u
 
-/* Each ring's step is a multiple of the previous ring's, and ring 0 spans more than one step of the last ring. */
+/* A ring is a ring buffer of rows at one time resolution. Each ring's step is a multiple of the previous ring's, and
+ * ring 0 spans more than one step of the last ring. */
 struct layout_shape {
     uint32_t columns;
     struct {

@@ -7,7 +7,7 @@
 struct window {
     uint64_t from_s; /* since 1970; a multiple of step_s */
     uint32_t step_s, steps;
-    unsigned ring; /* the ring to read from */
+    unsigned ring; /* the ring buffer to read from; each has its own time resolution (layout.h) */
 };
 
 /* Returns the steps that overlap the period from `from_s` to `to_s`, in the finest ring that reaches back to

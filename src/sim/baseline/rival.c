@@ -23,7 +23,7 @@ struct rival {
     struct measure *measure;
     struct host *hosts;
     struct swim_out out;
-    uint64_t pauses; /* generation of the random pauses */
+    uint64_t pauses; /* incremented to cancel the random pauses */
     uint64_t steps;
     char *unknown; /* name of the first unsupported fault */
 };

@@ -10,6 +10,7 @@ struct sim_report {
     const struct world_options *options;
     const char *scenario; /* file, or NULL */
     const struct world_result *result;
+    /* `twice`: the seed was run twice. `same`: false if the two runs differed. */
     bool twice, same;
     bool measures;    /* include the measurements in the text output too */
     double wall_s;    /* real run time; not deterministic */
