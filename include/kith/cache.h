@@ -52,6 +52,7 @@ struct kith_cache_figures {       /* Statistics since the cache was opened. */
     int connected;
 };
 
+/* Returns the statistics in *ret. */
 void kith_cache_read(struct kith_cache *c, struct kith_cache_figures *ret);
 
 #pragma GCC visibility pop

@@ -1,8 +1,9 @@
 #ifndef KITH_EARN_ADAPTER_H
 #define KITH_EARN_ADAPTER_H
 /*
- * The requests to each protocol's node, and the meaning of its responses. A poll is a few sequential, read-only
- * requests, which the caller makes. An adapter has no address of its own: the only one is the account's.
+ * An adapter defines the requests to a node of one earning network (a protocol, such as Storj), and parses the
+ * responses into a reading. A poll is a few sequential, read-only requests, which the caller sends to the account's
+ * URLs.
  *
  * Error messages never include a node's response, since it might repeat the secret.
  */
@@ -22,6 +23,7 @@ struct reading {
     char node[2 * NAME_SIZE];
     money counted; /* The earnings counter: see enum counting. */
     money before;  /* For COUNTS_MONTH: the previous month's earnings. */
+    /* Withheld by the network; earned but not paid out yet; and paid out. */
     money held, owed, paid;
     struct stake stakes[STAKES_MAX];
     size_t stakes_n;
@@ -59,6 +61,7 @@ struct adapter {
     enum secrecy secret;
     const char *scheme; /* Prefix of the secret in the Authorization header. */
     int64_t every_s;    /* Minimum poll interval. */
+    /* How long a new node earns nothing. */
     int64_t vetting_s;
     const struct adapter_step *steps; /* Terminated by a NULL path. */
 };

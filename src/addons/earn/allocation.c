@@ -88,7 +88,7 @@ struct allocation allocation_best(const struct pool pools[PROTOCOLS], int64_t ca
 
 /* ---- moves between two pools ---- */
 
-/* Removes `taken` units from one pool, and gives the other as many as fit into the freed points. Changes nothing if
+/* Takes `removed` units from one pool, and gives the other as many as fit into the freed points. Changes nothing if
  * none fits. */
 static struct allocation shift_units(const struct pool pools[PROTOCOLS], size_t from, size_t to,
                                      int64_t taken)

@@ -1,12 +1,14 @@
 #ifndef KITH_EARN_ALLOCATION_H
 #define KITH_EARN_ALLOCATION_H
 /*
- * Computes how many units each pool should have. Units are indivisible and differ in size, and a change has a cost, so
- * the optimum is found exactly by dynamic programming over the points of capacity. Among equally good allocations it
- * chooses the one that moves least, and then the one that gives most to the first pools. So nothing changes unless
- * there is a gain.
+ * Computes how many units each pool should have. A pool is the service that runs the nodes of one protocol, and its
+ * units are instances or steps of its CPU limit. Each unit uses `size` points of a capacity that all pools share.
  *
- * Preconditions: each pool has least <= now <= most <= UNITS_MAX and size >= 1. The current total is within the
+ * Units are indivisible and differ in size, and a change has a cost, so the optimum is found exactly by dynamic
+ * programming over the points. Ties go to the allocation that moves least, and then to the one that gives most to the
+ * first pools. So nothing changes unless there is a gain.
+ *
+ * Preconditions: each pool has min <= current <= max <= UNITS_MAX and size >= 1. The current total is within the
  * capacity, and the capacity is at most CAPACITY_POINTS_MAX.
  */
 #include "addons/earn/terms.h"

@@ -23,6 +23,7 @@ struct period_sum {
 struct cashbook {    /* A zeroed struct is empty. */
     int64_t account; /* The account's id. */
     char host[NAME_SIZE];
+    /* The times of the last and the next poll, and the duration of the last. */
     int64_t tried_s, next_s, took_ms;
     int64_t failures; /* Consecutive failed polls; `trouble` is the last error. */
     char trouble[REMARK_SIZE];

@@ -32,6 +32,7 @@ int64_t desk_confidence_ppm(const struct desk *d, int64_t size_class)
     return n < DESK_OUTCOMES_MIN ? 0 : came_true * MILLION / n;
 }
 
+/* Appends to the track record, and stores in r->trial whether the predicted gain was achieved. */
 static void record_outcome(struct desk *d, struct reallocation *r, bool came_true)
 {
     char *outcomes = d->tracks[r->size_class].outcomes;

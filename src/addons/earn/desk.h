@@ -1,7 +1,8 @@
 #ifndef KITH_EARN_DESK_H
 #define KITH_EARN_DESK_H
 /*
- * The state of the host that makes the decisions: the pools' earnings, past reallocations, and their outcomes.
+ * The desk is the stored state of the host that decides about reallocations: the measured earnings of each pool (the
+ * service that runs one protocol's nodes), past reallocations (moves), and their outcomes.
  *
  * A proposal succeeded if the pools that it changed gain at least half of the predicted amount in their first
  * measurement after it. A proposal that was rolled back did not succeed. The confidence in a proposal is the success

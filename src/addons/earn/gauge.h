@@ -12,6 +12,8 @@
 #include "addons/earn/allocation.h"
 #include "addons/earn/cashbook.h"
 
+/* A pool is the service that runs one protocol's nodes, and its units are instances or steps of its CPU limit.
+ * `measures` is the number of samples in the average, and at_s the time of the last. */
 struct level {
     int64_t units, measures, at_s;
     money hourly;
@@ -25,6 +27,7 @@ struct gauge_mark { /* An account's total at the start of the measurement. */
 struct gauge { /* A zeroed struct has no data. */
     char service[NAME_SIZE];
     int64_t step_millis; /* A change of this or of `service` resets the gauge. */
+    /* `seen` is 1 once `units`, the pool's current size, has been observed. */
     int64_t seen, units;
     int64_t changed_s;  /* Last change of `units`; 0 if none was observed. */
     int64_t from_s;     /* readings before this do not count */

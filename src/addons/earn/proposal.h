@@ -1,9 +1,10 @@
 #ifndef KITH_EARN_PROPOSAL_H
 #define KITH_EARN_PROPOSAL_H
 /*
- * Computes the best allocation, and decides whether to apply it. A pool takes part once it has been measured at its
- * current size and has been unchanged for the time of `hold`. It grows by at most a quarter beyond the largest size at
- * which it was measured. Limits never force a move: a pool that is outside them may stay there.
+ * Computes the best allocation of capacity to pools (the services that run each protocol's nodes), and decides whether
+ * to apply it. A pool takes part once it has been measured at its current size and has been unchanged for terms.hold_s.
+ * It grows by at most a quarter, or one unit if that is more, beyond the largest size at which it was measured. Limits
+ * never force a move: a pool that is outside them may stay there.
  */
 #include "addons/earn/allocation.h"
 #include "addons/earn/desk.h"

@@ -33,6 +33,7 @@ struct pool_step {
 };
 
 struct reallocation {
+    /* The start time, an enum reallocation_state, and the number of steps that have begun. */
     int64_t at_s, state, begun;
     int64_t wish; /* Id of the user's request that caused it, or 0. */
     char cause[REMARK_SIZE], failure[REMARK_SIZE];

@@ -38,6 +38,7 @@ struct account {
 struct pool_terms {
     char service[NAME_SIZE]; /* If empty, the nodes are only monitored. */
     int64_t step_millis;     /* Millicores of CPU limit per unit; 0 if a unit is an instance. */
+    /* The minimum and maximum number of units, and the points that one unit uses. */
     int64_t least, most, size;
     int64_t vetting_s, restart_s; /* How long a new or restarted node earns nothing. */
     worth low;                    /* Hourly earnings below this raise an alert. */
@@ -47,8 +48,11 @@ struct terms {
     char currency[NAME_SIZE], rates[URL_SIZE];
     int64_t capacity; /* In points; 0 for the pools' current total. */
     worth threshold;  /* A move must gain more than this per hour. */
+    /* The minimum gain relative to current earnings, and the minimum confidence for an automatic move. */
     int64_t gain_ppm, confidence_ppm;
     bool automatic;
+    /* How long a changed pool is left alone, the length of a measurement, the time over which one-time costs are
+     * spread, and the timeout of one step of a move. */
     int64_t hold_s, measure_s, horizon_s, step_timeout_s;
     struct pool_terms pools[PROTOCOLS];
     struct account accounts[ACCOUNTS_MAX]; /* Sorted by name. */

@@ -46,8 +46,8 @@ const struct bus *bus_holder_key(struct connection *conn, const struct bus_holde
     return a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS ? a.response : NULL;
 }
 
-/* Tests whether the server has yet to load this edition of the permissions, by publishing to an inbox subject that
- * only this edition allows. A lost connection is left for the next request to handle. */
+/* Tests whether the server has yet to load this edition (version) of the permissions, by publishing to an inbox
+ * subject that only this edition allows. A lost connection is left for the next request to handle. */
 static bool is_server_outdated(struct bus_link *b, struct bytes edition)
 {
     const char *chunks = nats_chunks(b->nats);

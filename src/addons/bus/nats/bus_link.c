@@ -8,7 +8,7 @@
 
 #define ATTEMPT_US (2 * KITH_SEC)
 #define LONG_US    (10 * KITH_SEC) /* In a long wait, reconnect after this much silence. */
-#define PAGE       256             /* Streams per response. */
+#define PAGE       256
 #define REFUSED    400
 /* JetStream error codes. NO_PEERS: servers that have just started have not found each other yet. */
 #define NO_PEERS      10005

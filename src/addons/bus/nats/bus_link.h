@@ -1,10 +1,14 @@
 #ifndef KITH_BUS_LINK_H
 #define KITH_BUS_LINK_H
 /*
- * A connection to the message bus, and the JetStream requests that the commands and services of `kith-bus` share.
+ * A connection to the message bus (NATS), and the JetStream requests that the commands and services of `kith-bus`
+ * share.
  *
  * A queue is a stream whose messages are removed once they are acknowledged, with one consumer, BUS_WORKERS, that all
- * workers share. Functions return the exit status, and have reported any error.
+ * workers share. A roaming connection switches to another server after a timeout. Growing the bus means turning its
+ * single server into a cluster of three.
+ *
+ * Functions return the exit status, and have reported any error.
  */
 #include "addons/bus/nats/bus_holder.h"
 #include "addons/bus/nats/nats.h"
@@ -136,7 +140,8 @@ int bus_connect_local_daemon(struct connection *conn);
 int bus_drop_root(const char *service);
 /* Returns the number of dead letters of a queue. */
 uint64_t bus_dead_count(struct bus_link *b, const char *queue);
-uint64_t bus_dead_count_of(struct bus_link *b, const char *subjects); /* in BUS_DEAD */
+/* Counts the dead letters whose subjects match this pattern. */
+uint64_t bus_dead_count_of(struct bus_link *b, const char *subjects);
 bool bus_is_queue(const json_t *info);    /* `info` is JetStream's description of a stream. */
 bool bus_is_internal(const char *stream); /* Whether Kith itself uses the stream. */
 

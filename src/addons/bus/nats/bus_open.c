@@ -7,9 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#define REQUEST_MS       15000 /* A leader election takes 4 to 9 s. */
-#define LAST_REQUEST_US  (3 * KITH_SEC)
-#define MIN_SAFE_VERSION 2012 /* docs/add-ons/message-bus.md says what older servers lose */
+#define REQUEST_MS      15000 /* A leader election takes 4 to 9 s. */
+#define LAST_REQUEST_US (3 * KITH_SEC)
+/* nats-server 2.12. docs/add-ons/message-bus.md lists what older servers lose. */
+#define MIN_SAFE_VERSION 2012
 #define FILE_MAX         65536u
 
 static int read_trimmed_file(struct bytes *ret, const char *dir, const char *name,

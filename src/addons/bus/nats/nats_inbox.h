@@ -11,6 +11,7 @@
 #include "lib/base/bytes.h"
 
 struct nats_inbox {
+    /* The inbox's prefix, a fixed subject for messages that are not replies, and the last reply subject built. */
     char name[96], chunks[128], reply[320];
     uint8_t key[16];
 };

@@ -144,7 +144,7 @@ static int send_lines(struct bus_link *b, const struct destination *to)
     return status;
 }
 
-/* Only replication from the owning cluster may write to a copy. */
+/* Fails if `to` is a local copy of another cluster's stream. Only replication may write to such a copy. */
 static int check_not_copy(struct bus_link *b, const char *to)
 {
     struct bytes name = bytes_of(to, strcspn(to, "."));

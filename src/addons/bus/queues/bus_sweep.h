@@ -16,6 +16,8 @@
 
 #define SWEEP_EVERY (10 * KITH_SEC)
 
+/* An advisory is the server's notice that a message has used up its delivery attempts. A consumer's floor is the
+ * sequence number up to which it has no message pending or in flight. */
 struct sweep {
     struct bus_link link;
     json_t *suspects; /* The last sweep's findings, by queue name; initially NULL. */

@@ -254,7 +254,8 @@ void replicator_on_plan(struct replicator *r, const struct parcel_plan *plan)
 
 /* ---- batches ---- */
 
-/* The daemons know what is exported, but not which streams exist. */
+/* Whether the batch refers to a local stream or queue that does not exist. The daemons know what is exported, but
+ * not which streams exist. */
 static bool is_missing(struct replicator *r, const struct bridge_parcel *batch)
 {
     struct stream_info info;

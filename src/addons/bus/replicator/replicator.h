@@ -27,6 +27,8 @@
  */
 #include "addons/bus/replicator/replicator_io.h"
 
+/* A bridge is the link to another cluster. The plan is the daemon's list of the lanes that should exist. A realm is
+ * a set of services, keys and queues that is active in one cluster and on standby in another. */
 struct replicator;
 
 /* `io` is copied. Batches are numbered from `last_number` + 1. It must be at least the last number of any earlier

@@ -196,6 +196,8 @@ static const char *append_batch(struct replicator *r, struct lane *l,
     return why;
 }
 
+/* Removes the messages that were deleted from the source. batch->gone lists their sequence numbers as pairs of first
+ * and last. */
 static void remove_gone(struct replicator *r, struct lane *l, const struct bridge_parcel *batch)
 {
     struct copying *x = &l->copying;

@@ -1,7 +1,11 @@
 #ifndef KITH_BUS_REPLICATOR_INTERNAL_H
 #define KITH_BUS_REPLICATOR_INTERNAL_H
 /*
- * The state of the replicator (replicator.h), and what its files share.
+ * The state of the replicator, and what its files share. replicator.h describes the protocol.
+ *
+ * A lane replicates one stream or queue in one direction, over one bridge (the link to another cluster). In wire types,
+ * a `parcel` is a batch, a `letter` is a message, and a `shape` is a stream's configuration. A note is a small durable
+ * record of the replicator.
  *
  * A function that returns false has found the bus not ready, or has logged the reason. It is called again later.
  */
@@ -19,7 +23,7 @@ struct sending {
     bool awaits_receipt;
     bool has_data; /* The last batch contained messages. */
     bool known;    /* `seq` is the position that the other end has reported */
-    bool drained;  /* as the last query reported */
+    bool drained;  /* The last query reported that the queue is closed and empty. */
     uint64_t seq;
     uint64_t oldest;        /* Receipts for batches before this number are stale. */
     uint64_t reported_gone; /* the number of removed messages at the last query */

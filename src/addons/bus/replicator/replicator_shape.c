@@ -1,4 +1,5 @@
-/* The configuration of the replicator's streams. Only subjects and limits are taken from another cluster. */
+/* The configuration (`shape`, in the wire types) of the replicator's streams. Only subjects and limits are taken
+ * from another cluster. */
 #include "addons/bus/replicator/replicator_internal.h"
 #include "lib/base/subject.h"
 

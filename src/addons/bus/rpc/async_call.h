@@ -19,6 +19,7 @@
  * and then every second. Other clients of the bus send none. The caller decides how to handle a loss.
  */
 struct call_watch { /* zeroed before the call is sent for the first time */
+    /* When the call counts as lost, or its retry is due. */
     kith_time lost_us;
     kith_time timeout_us; /* Time allowed for the first heartbeat. */
 };

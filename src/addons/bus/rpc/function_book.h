@@ -1,8 +1,9 @@
 #ifndef KITH_CALLS_FUNCTION_BOOK_H
 #define KITH_CALLS_FUNCTION_BOOK_H
 /*
- * Functions by name. Their inputs and outputs are validated against their schemas, which are parsed on first use. A
- * caller fills it from the cluster's services, and a worker from the description of its own service.
+ * A registry (book) of RPC functions by name. Their inputs and outputs are validated against their schemas, which are
+ * parsed on first use. A caller fills the book from the cluster's services, and a worker from the description of its
+ * own service.
  */
 #include "core/wire/wire.h"
 #include "lib/base/arena.h"

@@ -261,6 +261,7 @@ static const struct schema late_schema = {"late", "late.", late_keys, SCHEMA_COU
 #undef FIELD
 #define FIELD(name) .offset = offsetof(struct rule_spec, text.name)
 
+/* `where` is the first member of struct rule_text, so FIELD(where) passes the whole struct to a key's reader. */
 static const struct schema_key rule_keys[] = {
     {.name = "rule",
      .example = "rule: unpaid",

@@ -13,10 +13,10 @@
  * round, floor, abs, number, text, time, word, if, default.
  *
  * The language is total: each expression has a value for each message. What cannot be computed (a missing field, a
- * string times 3, a division by 0) is null. Comparisons with such a value are false, and only true is true. The
- * language is also bounded: an expression has at most EXPR_BYTES_MAX bytes, EXPR_STEPS_MAX steps and EXPR_DEPTH_MAX
- * levels of nesting. No step runs twice, and each takes time in proportion to the length of its operands. A computed
- * string that is longer than EXPR_TEXT_MAX is null.
+ * string times 3, a division by 0) is null. Null equals only null, and is neither less nor greater than any value. A
+ * condition holds only if its value is the boolean true. The language is also bounded: an expression has at most
+ * EXPR_BYTES_MAX bytes, EXPR_STEPS_MAX steps and EXPR_DEPTH_MAX levels of nesting. No step runs twice, and each takes
+ * time in proportion to the length of its operands. A computed string that is longer than EXPR_TEXT_MAX is null.
  *
  * Windows also have the aggregates count(), count(CONDITION), sum(VALUE), min, max, avg, first and last, over all their
  * messages.

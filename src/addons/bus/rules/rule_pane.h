@@ -13,6 +13,7 @@ struct origin { /* Identifies a message uniquely. */
     uint64_t seq;
 };
 
+/* An input message. Panes and the reorder buffer (`waiting`) own copies of it. */
 struct held_message {
     struct held_message *next;
     TREE_ENTRY(held_message) by_time; /* While in `waiting`. */

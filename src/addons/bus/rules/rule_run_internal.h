@@ -53,6 +53,7 @@ struct result_source {
     const struct pane *pane;
     const struct held_message *a, *b; /* may be NULL */
 };
+/* Applies `set` to the JSON object `base`, and emits the result unless `having` or the routes exclude it. */
 void result_make(struct rule_run *run, const struct result_source *src, struct bytes base);
 /* Appends members to a JSON object: each name with the value of its expression. */
 void object_put(struct rule_run *run, struct buf *out, const struct rule_pair *names,

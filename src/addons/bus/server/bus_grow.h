@@ -1,6 +1,7 @@
 #ifndef KITH_BUS_GROW_H
 #define KITH_BUS_GROW_H
-/* Shared by the parts of bus_grow(). bus_grow.c describes its steps. */
+/* Shared by the parts of bus_grow(), which turns one server of the message bus into three. bus_grow.c describes its
+ * steps. */
 #include "addons/bus/nats/bus_link.h"
 
 #define GROW_CHUNK    262144          /* Bytes per snapshot chunk. */
@@ -14,7 +15,7 @@ struct grow {
     bool force; /* continue although an earlier run with another directory has not finished */
 };
 
-/* DIRECTORY/NAME.END. */
+/* Returns the path DIRECTORY/NAME.END, built in `ret`. */
 const char *grow_path(struct buf *ret, const struct grow *g, const char *name, const char *end);
 /* Reports the error; returns KITH_FAILED. */
 int grow_file_error(const char *what, const char *path, int error);

@@ -1,9 +1,9 @@
 #ifndef KITH_BUS_GROWING_H
 #define KITH_BUS_GROWING_H
 /*
- * While the message bus grows, its streams are closed, and then exist only as files in one directory. A key in the
- * cluster records that from the first step to the last, even if the command is interrupted. It explains why streams are
- * missing, and keeps a run with another directory from continuing without them.
+ * While the message bus grows from one server to three, its streams are closed, and then exist only as files in one
+ * directory. A KV key of the cluster records this from the first step to the last, even if the command is interrupted.
+ * The key explains why streams are missing, and keeps a run with another directory from continuing without them.
  *
  * Its value is the id of the run, a space, and the directory's location for users to read.
  */

@@ -194,6 +194,7 @@ struct sample {
     struct arena *mem;
 };
 
+/* Adds a metric (a `figure`, in wire types). The history stores the value plus 1, and 0 for unknown. */
 static void add_series(struct sample *w, const char *series, enum figure_unit unit, uint64_t value)
 {
     uint64_t *kept = arena_alloc(w->mem, sizeof(*kept));

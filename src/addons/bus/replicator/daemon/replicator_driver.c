@@ -96,7 +96,7 @@ static uint64_t payload_max(void *context)
     return d->link.nats ? nats_server(d->link.nats)->payload_max : REPLICATOR_MESSAGE_MAX;
 }
 
-/* ---- reading the configuration of streams ---- */
+/* ---- reading the configuration (`shape`) of streams ---- */
 
 static json_int_t integer_at(const json_t *object, const char *name)
 {

@@ -3,9 +3,9 @@
 /*
  * Stream rules: shared by `kith rule` and the service BUS_RULE_HELPER.
  *
- * A rule is a key of the bucket BUS_RULES, with its file as the value. Its runtime state is a key of BUS_RULE_STATE,
- * and the position up to which it has acted is also stored in BUS_RULE_MARKS. The id of a result is derived from the
- * rule, the number of its last change, and the source messages.
+ * A rule is a key of the KV bucket BUS_RULES, with its file as the value. Its checkpoint is a key of BUS_RULE_STATE.
+ * The position up to which its results were published (its mark) is also stored in BUS_RULE_MARKS. The id of a result
+ * is derived from the rule, its revision, and the source messages.
  */
 #include "addons/bus/nats/bus_link.h"
 #include "addons/bus/rpc/function_book.h"
@@ -209,7 +209,7 @@ struct rule_job {
     uint64_t failed;     /* Results that became dead letters. */
     kith_time logged_us; /* When a dead letter was last logged. */
     uint64_t shown_results, shown_waiting; /* At the last rule_job_save_metrics(). */
-    kith_time metrics_us;                  /* When that is next due; 0 if no call is in flight. */
+    kith_time metrics_us; /* When the metrics are next saved; 0 if no call is in flight. */
     kith_time saved_us;
     kith_time saving_us; /* Duration of the last checkpoint. */
 };

@@ -99,6 +99,7 @@ static int count_alert(struct control_metrics *f, struct bytes rule)
     return KITH_DONE;
 }
 
+/* Sends each rule's number of alerts to the daemon, in a `give_figures` (submit metrics) request. */
 static void report_metrics(struct connection *conn, struct control_metrics *f)
 {
     if (clock_now_us() - f->reported_us < REPORT_US)

@@ -34,6 +34,7 @@ static uint64_t number_in(const struct bus_stored *m, const char *name)
 
 /* ---- loading ---- */
 
+/* Concatenates the parts of a checkpoint. The header Rule-Turn selects the set of parts, 0 or 1. */
 static int read_parts(struct bus_link *b, const struct rule_job *job, const struct bus_stored *head,
                       struct buf *ret, struct arena *mem)
 {
@@ -53,7 +54,8 @@ static int read_parts(struct bus_link *b, const struct rule_job *job, const stru
     return KITH_DONE;
 }
 
-/* Positions are keyed by subject, so that changing one source does not affect the others. */
+/* The header Rule-Places has the positions. They are keyed by subject, so that changing one source does not affect
+ * the others. */
 static struct rule_position read_position(const struct bus_stored *m, const char *subject)
 {
     struct bytes text = nats_frame_header(m->headers, "Rule-Places");
