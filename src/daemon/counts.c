@@ -6,13 +6,13 @@
 #define SHELL_COUNTERS 7
 #define STORE_COUNTERS 6
 
-static void add_counter(struct event_counted *s, struct counter *list, const char *name,
+static void add_counter(struct event_counted *event, struct counter *list, const char *name,
                         uint64_t value)
 {
-    list[s->counters_n++] = (struct counter){.name = bytes_str(name), .value = (int64_t)value};
+    list[event->counters_n++] = (struct counter){.name = bytes_str(name), .value = (int64_t)value};
 }
 
-static void add_lane(struct event_counted *s, struct counter *list, const char *lane,
+static void add_lane(struct event_counted *event, struct counter *list, const char *lane,
                      const struct links_depth *d, struct arena *mem)
 {
     const struct {
@@ -24,20 +24,20 @@ static void add_lane(struct event_counted *s, struct counter *list, const char *
         {"dropped_stale", d->dropped_stale},
     };
     for (size_t i = 0; i < LANE_COUNTERS; i++)
-        add_counter(s, list, arena_printf(mem, "lane.%s.%s", lane, counters[i].name),
+        add_counter(event, list, arena_printf(mem, "lane.%s.%s", lane, counters[i].name),
                     counters[i].value);
 }
 
-static void add_store(struct event_counted *s, struct counter *list, const struct store *store)
+static void add_store(struct event_counted *event, struct counter *list, const struct store *store)
 {
     struct store_stats stats;
     store_stats(store, &stats);
-    add_counter(s, list, "store.syncs", stats.syncs);
-    add_counter(s, list, "store.folds", stats.checkpoints);
-    add_counter(s, list, "store.log_bytes", stats.redo_bytes);
-    add_counter(s, list, "store.file_bytes", stats.file_bytes);
-    add_counter(s, list, "store.map_bytes", stats.map_bytes);
-    add_counter(s, list, "store.free_pages", stats.free_pages);
+    add_counter(event, list, "store.syncs", stats.syncs);
+    add_counter(event, list, "store.folds", stats.checkpoints);
+    add_counter(event, list, "store.log_bytes", stats.redo_bytes);
+    add_counter(event, list, "store.file_bytes", stats.file_bytes);
+    add_counter(event, list, "store.map_bytes", stats.map_bytes);
+    add_counter(event, list, "store.free_pages", stats.free_pages);
 }
 
 void counts_collect(struct event_counted *ret, const struct transport *t, const struct store *store,
@@ -49,7 +49,7 @@ void counts_collect(struct event_counted *ret, const struct transport *t, const 
     struct counter *list = arena_array(
         mem, lanes->values_n * LANE_COUNTERS + SHELL_COUNTERS + STORE_COUNTERS, sizeof *list);
     *ret = (struct event_counted){.counters = list};
-    transport_depths(t, depth);
+    transport_queue_depths(t, depth);
     for (size_t i = 0; i < lanes->values_n; i++)
         add_lane(ret, list, lanes->values[i].name, &depth[lanes->values[i].id], mem);
     add_counter(ret, list, "shell.frames_in", c.frames_in);
@@ -65,11 +65,11 @@ void counts_collect(struct event_counted *ret, const struct transport *t, const 
 
 /* ---- rates for the metrics history ---- */
 
-static struct metric_value update_rate(const char *series, uint64_t *last, uint64_t now,
+static struct metric_value update_rate(const char *series, uint64_t *last, uint64_t total,
                                        kith_time elapsed_us)
 {
-    uint64_t delta = now - *last;
-    *last = now;
+    uint64_t delta = total - *last;
+    *last = total;
     return (struct metric_value){.series = bytes_str(series),
                                  .unit = FIGURE_UNIT_BYTES_PER_SECOND,
                                  .value = elapsed_us > 0 ? delta * 1000000 / (uint64_t)elapsed_us
@@ -81,7 +81,7 @@ struct effect gossip_metrics_add(struct gossip_metrics *g, const struct effect *
                                  const struct transport *t, kith_time now_us, struct arena *mem)
 {
     const struct transport_counters c = transport_counters(t);
-    kith_time elapsed_us = g->at_us > 0 ? now_us - g->at_us : 0;
+    kith_time elapsed_us = g->sampled_us > 0 ? now_us - g->sampled_us : 0;
     struct metric_value *list = arena_array(mem, e->figures.figures_n + 2, sizeof *list);
     struct effect all = *e;
     list[0] = update_rate("kith/gossip_in", &g->in, c.bytes_in, elapsed_us);
@@ -90,6 +90,6 @@ struct effect gossip_metrics_add(struct gossip_metrics *g, const struct effect *
         memcpy(list + 2, e->figures.figures, e->figures.figures_n * sizeof *list);
     all.figures.figures = list;
     all.figures.figures_n += 2;
-    g->at_us = now_us;
+    g->sampled_us = now_us;
     return all;
 }

@@ -23,7 +23,7 @@ void counts_collect(struct event_counted *ret, const struct transport *t, const 
 
 struct gossip_metrics { /* start zeroed; the first call yields no rates */
     uint64_t in, out;
-    kith_time at_us;
+    kith_time sampled_us;
 };
 
 /* Returns a copy of the EFFECT_METRICS `e` with the rates added. The new list is allocated in `mem`. */

@@ -80,10 +80,10 @@ void lineage_forget(const char *dir)
 
 void lineage_retire(struct buf *out, const char *dir, const struct ulid *data)
 {
-    struct ulid mark = read_lineage_file(dir);
+    struct ulid on_disk = read_lineage_file(dir);
 
     print_retained_path(out, dir, data);
-    if (!ulid_equal(&mark, data))
+    if (!ulid_equal(&on_disk, data))
         return;
     if (rename(dir, buf_cstr(out)) != 0 && errno != ENOENT) {
         buf_reset(out);
@@ -94,12 +94,12 @@ void lineage_retire(struct buf *out, const char *dir, const struct ulid *data)
 }
 
 /* Returns `on_disk` or, for a directory without a lineage file, an id made from its mtime and inode. */
-static struct ulid lineage_or_fallback(const char *dir, const struct ulid *mark)
+static struct ulid lineage_or_fallback(const char *dir, const struct ulid *on_disk)
 {
-    struct ulid ret = *mark;
+    struct ulid ret = *on_disk;
     struct stat st;
 
-    if (!ulid_is_zero(mark) || stat(dir, &st) != 0)
+    if (!ulid_is_zero(on_disk) || stat(dir, &st) != 0)
         return ret;
     uint64_t ms = (uint64_t)st.st_mtim.tv_sec * 1000;
 
@@ -109,10 +109,10 @@ static struct ulid lineage_or_fallback(const char *dir, const struct ulid *mark)
     return ret;
 }
 
-static int retain_old_data(const char *dir, const struct ulid *mark, struct ulid *ret,
+static int retain_old_data(const char *dir, const struct ulid *on_disk, struct ulid *ret,
                            struct buf *why)
 {
-    struct ulid name = lineage_or_fallback(dir, mark);
+    struct ulid name = lineage_or_fallback(dir, on_disk);
     struct buf path = {0};
     int error = 0;
 
@@ -133,51 +133,51 @@ static int retain_old_data(const char *dir, const struct ulid *mark, struct ulid
 
 void lineage_make_parents(const char *dir)
 {
-    char service[PATH_SIZE], all[PATH_SIZE], name[PATH_SIZE];
+    char service[PATH_SIZE], data_root[PATH_SIZE], name[PATH_SIZE];
 
     (void)split_path(dir, service, name);
-    (void)split_path(service, all, name);
-    if (mkdir(all, 0711) == 0)
-        chmod(all, 0711);
+    (void)split_path(service, data_root, name);
+    if (mkdir(data_root, 0711) == 0)
+        chmod(data_root, 0711);
     if (mkdir(service, 0711) == 0)
         chmod(service, 0711);
 }
 
 static int handle_mismatch(const char *dir, const struct lineage_want *want,
-                           const struct ulid *mark, struct lineage_found *ret, struct buf *why)
+                           const struct ulid *on_disk, struct lineage_found *ret, struct buf *why)
 {
     bool start_empty =
         want->start_empty || (ulid_equal(&want->data, &want->instance) && !want->already_created);
-    bool any = has_entries(dir);
+    bool has_data = has_entries(dir);
 
-    if (!start_empty && ulid_is_zero(mark) && any)
+    if (!start_empty && ulid_is_zero(on_disk) && has_data)
         return 0; /* adopt data that predates lineage files */
     if (!start_empty && want->stateful) {
         buf_printf(why, "its data (lineage %s) is not on this host", ulid_text(&want->data).s);
-        if (any)
-            buf_printf(why, ", which has lineage %s", ulid_text(mark).s);
+        if (has_data)
+            buf_printf(why, ", which has lineage %s", ulid_text(on_disk).s);
         return LINEAGE_ABSENT;
     }
     ret->data = want->start_empty ? want->data : want->instance;
-    return retain_old_data(dir, mark, &ret->retained, why);
+    return retain_old_data(dir, on_disk, &ret->retained, why);
 }
 
 int lineage_prepare(const char *dir, const struct lineage_want *want, struct lineage_found *ret,
                     struct buf *why)
 {
-    struct ulid mark = read_lineage_file(dir);
+    struct ulid on_disk = read_lineage_file(dir);
 
     int error = 0;
 
     *ret = (struct lineage_found){.data = want->data};
     /* With an empty directory, the lineage file is a leftover of moved data. */
     if (ulid_is_zero(&want->data))
-        ret->data = ulid_is_zero(&mark) || !has_entries(dir) ? want->instance : mark;
-    else if (!ulid_equal(&want->data, &mark))
-        error = handle_mismatch(dir, want, &mark, ret, why);
+        ret->data = ulid_is_zero(&on_disk) || !has_entries(dir) ? want->instance : on_disk;
+    else if (!ulid_equal(&want->data, &on_disk))
+        error = handle_mismatch(dir, want, &on_disk, ret, why);
     if (error)
         return error;
-    if (ulid_equal(&ret->data, &mark))
+    if (ulid_equal(&ret->data, &on_disk))
         return 0;
     lineage_make_parents(dir);
     return write_lineage_file(dir, &ret->data, why);
@@ -191,21 +191,21 @@ int lineage_adopt(const char *dir, const struct ulid *data, struct buf *why)
 
 void lineage_reuse(const char *dir, const char *to, const struct ulid *data)
 {
-    struct ulid mark = read_lineage_file(dir);
+    struct ulid on_disk = read_lineage_file(dir);
 
-    if (ulid_equal(&mark, data) && access(to, F_OK) != 0 && rename(dir, to) == 0)
+    if (ulid_equal(&on_disk, data) && access(to, F_OK) != 0 && rename(dir, to) == 0)
         lineage_forget(dir); /* or an instance would mistake an empty directory for this data */
 }
 
 int lineage_install(const char *from, const char *dir, const struct ulid *data,
                     struct lineage_found *ret, struct buf *why)
 {
-    struct ulid mark = read_lineage_file(dir);
+    struct ulid on_disk = read_lineage_file(dir);
     char parent[PATH_SIZE], name[PATH_SIZE];
 
     *ret = (struct lineage_found){.data = *data};
     (void)split_path(dir, parent, name);
-    if (retain_old_data(dir, &mark, &ret->retained, why) != 0 ||
+    if (retain_old_data(dir, &on_disk, &ret->retained, why) != 0 ||
         write_lineage_file(dir, data, why) != 0)
         return 1;
     if ((rmdir(dir) == 0 || errno == ENOENT) && rename(from, dir) == 0 && rundir_sync(parent) == 0)

@@ -30,62 +30,62 @@ struct log_throttle *log_throttle_new(void)
     return mem_alloc(sizeof(struct log_throttle));
 }
 
-static void remove_entry(struct log_throttle *h, struct entry *e)
+static void remove_entry(struct log_throttle *t, struct entry *e)
 {
-    TREE_REMOVE(entry_tree, &h->entries, e);
+    TREE_REMOVE(entry_tree, &t->entries, e);
     mem_free(e);
-    h->count--;
+    t->count--;
 }
 
-void log_throttle_free(struct log_throttle *h)
+void log_throttle_free(struct log_throttle *t)
 {
-    if (h == NULL)
+    if (t == NULL)
         return;
     struct entry *e, *next;
-    TREE_FOREACH_SAFE(e, entry_tree, &h->entries, next)
-    remove_entry(h, e);
-    mem_free(h);
+    TREE_FOREACH_SAFE(e, entry_tree, &t->entries, next)
+    remove_entry(t, e);
+    mem_free(t);
 }
 
-static void remove_expired(struct log_throttle *h, kith_time now_us)
+static void remove_expired(struct log_throttle *t, kith_time now_us)
 {
     struct entry *e, *next;
-    TREE_FOREACH_SAFE(e, entry_tree, &h->entries, next)
+    TREE_FOREACH_SAFE(e, entry_tree, &t->entries, next)
     if (now_us - e->logged_us >= LOG_THROTTLE_PERIOD_US && e->suppressed == 0)
-        remove_entry(h, e);
+        remove_entry(t, e);
 }
 
-static struct entry *add_entry(struct log_throttle *h, const struct entry *key, kith_time now_us)
+static struct entry *add_entry(struct log_throttle *t, const struct entry *key, kith_time now_us)
 {
     struct entry *e = mem_copy(key, sizeof *key);
     e->logged_us = now_us - LOG_THROTTLE_PERIOD_US;
-    TREE_INSERT(entry_tree, &h->entries, e);
-    h->count++;
+    TREE_INSERT(entry_tree, &t->entries, e);
+    t->count++;
     return e;
 }
 
-static struct entry *find_or_add(struct log_throttle *h, const char *address, const char *reason,
+static struct entry *find_or_add(struct log_throttle *t, const char *address, const char *reason,
                                  kith_time now_us)
 {
     struct entry key = {0};
     snprintf(key.address, sizeof key.address, "%s", address);
     snprintf(key.reason, sizeof key.reason, "%s", reason);
-    struct entry *e = TREE_FIND(entry_tree, &h->entries, &key);
+    struct entry *e = TREE_FIND(entry_tree, &t->entries, &key);
     if (e != NULL)
         return e;
-    if (h->count >= LOG_THROTTLE_MAX)
-        remove_expired(h, now_us);
-    if (h->count < LOG_THROTTLE_MAX)
-        return add_entry(h, &key, now_us);
+    if (t->count >= LOG_THROTTLE_MAX)
+        remove_expired(t, now_us);
+    if (t->count < LOG_THROTTLE_MAX)
+        return add_entry(t, &key, now_us);
     struct entry others = {.address = "other addresses", .reason = "various"};
-    e = TREE_FIND(entry_tree, &h->entries, &others);
-    return e != NULL ? e : add_entry(h, &others, now_us);
+    e = TREE_FIND(entry_tree, &t->entries, &others);
+    return e != NULL ? e : add_entry(t, &others, now_us);
 }
 
-bool log_throttle_allow(struct log_throttle *h, const char *address, const char *reason,
+bool log_throttle_allow(struct log_throttle *t, const char *address, const char *reason,
                         kith_time now_us, uint64_t *ret_suppressed)
 {
-    struct entry *e = find_or_add(h, address, reason, now_us);
+    struct entry *e = find_or_add(t, address, reason, now_us);
     if (now_us - e->logged_us < LOG_THROTTLE_PERIOD_US) {
         e->suppressed++;
         return false;

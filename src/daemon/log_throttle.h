@@ -17,11 +17,11 @@
 struct log_throttle;
 
 struct log_throttle *log_throttle_new(void);
-void log_throttle_free(struct log_throttle *h);
+void log_throttle_free(struct log_throttle *t);
 
 /* Counts one occurrence. Returns true if it should be logged now; *ret_suppressed is then the number suppressed
  * since the previous line. */
-bool log_throttle_allow(struct log_throttle *h, const char *address, const char *reason,
+bool log_throttle_allow(struct log_throttle *t, const char *address, const char *reason,
                         kith_time now_us, uint64_t *ret_suppressed);
 
 #endif

@@ -48,7 +48,7 @@ struct loop {
     bool needs_flush;           /* the last event was a frame with `more` set */
     uint64_t submitted_token;   /* of the last batch sent to the writer */
     uint64_t written_token;     /* of the last batch that the writer finished */
-    uint64_t rows;              /* stored since the heap was last trimmed */
+    uint64_t rows_since_trim;   /* stored since the heap was last trimmed */
     uint64_t sampled_token;     /* `submitted_token` at the previous sample */
     unsigned idle_samples;      /* consecutive samples without a write */
     kith_time text_pages_us;    /* code pages are not released again before this */
@@ -196,7 +196,7 @@ static void send_metrics(struct loop *l, const struct effect *e, kith_time now_u
 }
 
 /* Passes the ring keys, the cluster's shared secrets, to the transport and the stream actor. */
-static void execute_ring(struct loop *l, const struct effect *e)
+static void apply_ring_keys(struct loop *l, const struct effect *e)
 {
     if (transport_set_ring(l->transport, &e->ring) != 0)
         exit_with_error(l);
@@ -207,7 +207,7 @@ static void execute_ring(struct loop *l, const struct effect *e)
 static void submit_batch(struct loop *l, const struct effect *e)
 {
     l->submitted_token = e->store.token;
-    l->rows += e->store.writes_n;
+    l->rows_since_trim += e->store.writes_n;
     send_job(l->parts->writer, &l->writer, e);
 }
 
@@ -275,7 +275,7 @@ static void execute_effect(struct loop *l, const struct effect *e, kith_time now
         send_to_transport(l, e, now_us);
         break;
     case EFFECT_RING:
-        execute_ring(l, e);
+        apply_ring_keys(l, e);
         break;
     case EFFECT_STORE:
     case EFFECT_BACKUP:
@@ -395,7 +395,7 @@ static bool receive_frames(struct loop *l, enum transport_class class, int max)
     for (int i = 0; i < max && now_us < until_us; i++) {
         if (!transport_receive(l->transport, class, now_us, &event.frame))
             return false;
-        event.frame.more = class == TRANSPORT_REST;
+        event.frame.more = class == TRANSPORT_OTHER;
         step_machine(l, &event);
         now_us = clock_now_us();
     }
@@ -407,7 +407,7 @@ static bool receive_frames(struct loop *l, enum transport_class class, int max)
 static void receive_batched_frames(struct loop *l)
 {
     struct event event = {.kind = EVENT_FLUSH};
-    receive_frames(l, TRANSPORT_REST, LOOP_REST_MAX);
+    receive_frames(l, TRANSPORT_OTHER, LOOP_OTHER_MAX);
     if (l->needs_flush && !is_writing(l))
         step_machine(l, &event);
 }
@@ -503,7 +503,7 @@ static uint64_t count_connections(const struct loop *l)
 {
     struct links_depth lanes[LINKS_LANES];
     uint64_t count = 0;
-    transport_depths(l->transport, lanes);
+    transport_queue_depths(l->transport, lanes);
     for (size_t i = 0; i < LINKS_LANES; i++)
         count += lanes[i].connections;
     return count;
@@ -523,24 +523,24 @@ static void release_idle_memory(struct loop *l)
     uint64_t connections = count_connections(l);
     if (connections > l->peak_connections)
         l->peak_connections = connections;
-    if (!quiet ||
-        (l->rows < LOOP_TRIM_ROWS && l->peak_connections - connections < LOOP_TRIM_CLOSED))
+    if (!quiet || (l->rows_since_trim < LOOP_TRIM_ROWS &&
+                   l->peak_connections - connections < LOOP_TRIM_CLOSED))
         return;
     malloc_trim(/* pad= */ 0);
-    l->rows = 0;
+    l->rows_since_trim = 0;
     l->peak_connections = connections;
 }
 
 /* Polls for host changes that cause no notification. */
-static void watch_host(struct loop *l)
+static void poll_host_changes(struct loop *l)
 {
     struct event event = {.kind = EVENT_LISTENERS};
-    (void)resolv_conf_follow(l->parts->data, /* create= */ false);
+    (void)resolv_conf_update_copy(l->parts->data, /* create= */ false);
     if (l->parts->listeners != NULL && listener_watch_poll(l->parts->listeners, &event.listeners))
         step_machine(l, &event);
 }
 
-static void watch_exports(struct loop *l)
+static void poll_telemetry(struct loop *l)
 {
     struct arena mem = {0};
     struct event event = {.kind = EVENT_TELEMETRY};
@@ -562,8 +562,8 @@ static void deliver_sample(struct loop *l)
     if (clock_now_us() < l->sample_us)
         return;
     release_idle_memory(l);
-    watch_host(l);
-    watch_exports(l);
+    poll_host_changes(l);
+    poll_telemetry(l);
     struct event event = {.kind = EVENT_SAMPLE, .sample = shell_host_sample(&l->sampler)};
     step_machine(l, &event);
     /* CPU usage cannot be measured over a very short time. */
@@ -582,7 +582,7 @@ static kith_time next_deadline(const struct loop *l)
 static void run_turn(struct loop *l)
 {
     pollset_wait(transport_pollset(l->transport), next_deadline(l));
-    transport_turn(l->transport, clock_now_us());
+    transport_process(l->transport, clock_now_us());
 
     bool backlog = receive_frames(l, TRANSPORT_MEMBER, LOOP_MEMBER_MAX);
     receive_frames(l, TRANSPORT_TOPIC, LOOP_TOPIC_MAX);
@@ -648,7 +648,7 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
                      .telemetry = telemetry_new(parts->data),
                      .self = start->node,
                      .boot = start->boot,
-                     .rows = LOOP_TRIM_ROWS};
+                     .rows_since_trim = LOOP_TRIM_ROWS};
     struct event event = {.kind = EVENT_START, .start = *start};
     l.overdue_since_us = KITH_NEVER;
     process_id_cache();

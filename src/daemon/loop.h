@@ -23,7 +23,7 @@
 
 #define LOOP_MEMBER_MAX 256 /* frames per turn, by traffic class */
 #define LOOP_TOPIC_MAX  128
-#define LOOP_REST_MAX   16
+#define LOOP_OTHER_MAX  16
 /* Time budget per turn for one class, or one actor's reports. */
 #define LOOP_CLASS_US     (20 * KITH_MS)
 #define LOOP_IDLE_SAMPLES 3 /* samples without a write before code pages are released */

@@ -31,138 +31,138 @@ void pollset_deinit(struct pollset *p)
 
 /* ---- items ---- */
 
-static void update_epoll(struct pollset *p, struct pollset_item *i, int operation)
+static void update_epoll(struct pollset *p, struct pollset_item *item, int operation)
 {
-    struct epoll_event event = {.data.ptr = i};
-    if (i->events & ZMQ_POLLIN)
+    struct epoll_event event = {.data.ptr = item};
+    if (item->events & ZMQ_POLLIN)
         event.events |= EPOLLIN;
-    if (!i->socket && i->events & ZMQ_POLLOUT)
+    if (!item->socket && item->events & ZMQ_POLLOUT)
         event.events |= EPOLLOUT;
-    int rc = epoll_ctl(p->epoll_fd, operation, i->fd, &event);
+    int rc = epoll_ctl(p->epoll_fd, operation, item->fd, &event);
     assert(rc == 0);
 }
 
-static void add_to_epoll(struct pollset *p, struct pollset_item *i)
+static void add_to_epoll(struct pollset *p, struct pollset_item *item)
 {
-    update_epoll(p, i, EPOLL_CTL_ADD);
+    update_epoll(p, item, EPOLL_CTL_ADD);
 }
 
-void pollset_add(struct pollset *p, struct pollset_item *i, void *socket,
+void pollset_add(struct pollset *p, struct pollset_item *item, void *socket,
                  pollset_callback *on_ready, void *arg)
 {
-    size_t size = sizeof i->fd;
+    size_t size = sizeof item->fd;
 
-    assert(!i->set);
-    *i = (struct pollset_item){
+    assert(!item->set);
+    *item = (struct pollset_item){
         .set = p, .socket = socket, .events = ZMQ_POLLIN, .on_ready = on_ready, .arg = arg};
-    int rc = zmq_getsockopt(socket, ZMQ_FD, &i->fd, &size);
+    int rc = zmq_getsockopt(socket, ZMQ_FD, &item->fd, &size);
     assert(rc == 0);
-    add_to_epoll(p, i);
-    pollset_touch(i);
+    add_to_epoll(p, item);
+    pollset_touch(item);
 }
 
-void pollset_add_pipe(struct pollset *p, struct pollset_item *i, void *socket)
+void pollset_add_pipe(struct pollset *p, struct pollset_item *item, void *socket)
 {
-    pollset_add(p, i, socket, /* on_ready= */ NULL, /* arg= */ NULL);
-    i->is_pipe = true;
+    pollset_add(p, item, socket, /* on_ready= */ NULL, /* arg= */ NULL);
+    item->is_pipe = true;
 }
 
-void pollset_add_fd(struct pollset *p, struct pollset_item *i, int fd, pollset_callback *on_ready,
-                    void *arg)
+void pollset_add_fd(struct pollset *p, struct pollset_item *item, int fd,
+                    pollset_callback *on_ready, void *arg)
 {
-    assert(!i->set);
-    *i = (struct pollset_item){
+    assert(!item->set);
+    *item = (struct pollset_item){
         .set = p, .fd = fd, .events = ZMQ_POLLIN, .on_ready = on_ready, .arg = arg};
-    add_to_epoll(p, i);
+    add_to_epoll(p, item);
 }
 
-void pollset_want(struct pollset_item *i, short events)
+void pollset_want(struct pollset_item *item, short events)
 {
-    short before = i->events;
+    short before = item->events;
 
-    if (!i->set || before == events)
+    if (!item->set || before == events)
         return;
-    assert(!i->socket);
-    i->events = events;
-    update_epoll(i->set, i, !before ? EPOLL_CTL_ADD : events ? EPOLL_CTL_MOD : EPOLL_CTL_DEL);
+    assert(!item->socket);
+    item->events = events;
+    update_epoll(item->set, item, !before ? EPOLL_CTL_ADD : events ? EPOLL_CTL_MOD : EPOLL_CTL_DEL);
 }
 
-static void clear_ready(struct pollset_item *i)
+static void clear_ready(struct pollset_item *item)
 {
-    if (!i->state)
+    if (!item->state)
         return;
-    if (i->set->next == i)
-        i->set->next = TAILQ_NEXT(i, by_ready);
-    TAILQ_REMOVE(&i->set->ready, i, by_ready);
-    i->state = 0;
+    if (item->set->next == item)
+        item->set->next = TAILQ_NEXT(item, by_ready);
+    TAILQ_REMOVE(&item->set->ready, item, by_ready);
+    item->state = 0;
 }
 
-void pollset_remove(struct pollset_item *i)
+void pollset_remove(struct pollset_item *item)
 {
-    if (!i->set)
+    if (!item->set)
         return;
-    pollset_mark_idle(i);
-    clear_ready(i);
-    if (i->events)
-        epoll_ctl(i->set->epoll_fd, EPOLL_CTL_DEL, i->fd, NULL);
-    *i = (struct pollset_item){0};
+    pollset_mark_idle(item);
+    clear_ready(item);
+    if (item->events)
+        epoll_ctl(item->set->epoll_fd, EPOLL_CTL_DEL, item->fd, NULL);
+    *item = (struct pollset_item){0};
 }
 
-void pollset_want_out(struct pollset_item *i, bool out)
+void pollset_want_out(struct pollset_item *item, bool out)
 {
     short events = (short)(ZMQ_POLLIN | (out ? ZMQ_POLLOUT : 0));
 
-    if (!i->set || i->events == events)
+    if (!item->set || item->events == events)
         return;
-    i->events = events;
-    pollset_touch(i);
+    item->events = events;
+    pollset_touch(item);
 }
 
-void pollset_touch(struct pollset_item *i)
+void pollset_touch(struct pollset_item *item)
 {
-    if (!i->set || !i->socket || i->recheck)
+    if (!item->set || !item->socket || item->recheck)
         return;
-    TAILQ_INSERT_TAIL(&i->set->recheck, i, by_recheck);
-    i->recheck = true;
+    TAILQ_INSERT_TAIL(&item->set->recheck, item, by_recheck);
+    item->recheck = true;
 }
 
-void pollset_mark_idle(struct pollset_item *i)
+void pollset_mark_idle(struct pollset_item *item)
 {
-    if (i->recheck)
-        TAILQ_REMOVE(&i->set->recheck, i, by_recheck);
-    i->recheck = false;
+    if (item->recheck)
+        TAILQ_REMOVE(&item->set->recheck, item, by_recheck);
+    item->recheck = false;
 }
 
 /* ---- a turn ---- */
 
-static void set_ready(struct pollset_item *i, short state)
+static void set_ready(struct pollset_item *item, short state)
 {
-    i->state = state;
-    TAILQ_INSERT_TAIL(&i->set->ready, i, by_ready);
+    item->state = state;
+    TAILQ_INSERT_TAIL(&item->set->ready, item, by_ready);
 }
 
 /* Queries ZMQ_EVENTS, which also consumes the notification on the socket's descriptor. */
-static void query_socket(struct pollset_item *i)
+static void query_socket(struct pollset_item *item)
 {
     int state = 0;
     size_t size = sizeof state;
 
-    zmq_getsockopt(i->socket, ZMQ_EVENTS, &state, &size);
-    state &= i->events;
+    zmq_getsockopt(item->socket, ZMQ_EVENTS, &state, &size);
+    state &= item->events;
     if (state) {
-        set_ready(i, (short)state);
-        pollset_touch(i);
-    } else if (!i->is_pipe) {
-        pollset_mark_idle(i);
+        set_ready(item, (short)state);
+        pollset_touch(item);
+    } else if (!item->is_pipe) {
+        pollset_mark_idle(item);
     }
 }
 
 static void recheck_sockets(struct pollset *p)
 {
-    struct pollset_item *i, *next;
+    struct pollset_item *item, *next;
 
-    TAILQ_FOREACH_SAFE(i, &p->recheck, by_recheck, next)
-    query_socket(i);
+    TAILQ_FOREACH_SAFE(item, &p->recheck, by_recheck, next)
+    query_socket(item);
 }
 
 static kith_time timeout_until(kith_time until_us)
@@ -193,9 +193,9 @@ static int wait_for_epoll(struct pollset *p, struct epoll_event *events, kith_ti
 
 /* Converts a descriptor's epoll events. A hangup or error is reported as the requested events, so that the owner's
  * next read or write detects it. */
-static short to_zmq_events(const struct pollset_item *i, uint32_t events)
+static short to_zmq_events(const struct pollset_item *item, uint32_t events)
 {
-    int state = events & (EPOLLHUP | EPOLLERR) ? i->events : 0;
+    int state = events & (EPOLLHUP | EPOLLERR) ? item->events : 0;
 
     state |= events & EPOLLIN ? ZMQ_POLLIN : 0;
     state |= events & EPOLLOUT ? ZMQ_POLLOUT : 0;
@@ -208,34 +208,34 @@ static void collect_epoll_events(struct pollset *p, kith_time timeout_us)
     int count = wait_for_epoll(p, events, timeout_us);
 
     for (int n = 0; n < count; n++) {
-        struct pollset_item *i = events[n].data.ptr;
+        struct pollset_item *item = events[n].data.ptr;
 
-        if (!i->socket)
-            set_ready(i, to_zmq_events(i, events[n].events));
-        else if (!i->state)
-            query_socket(i);
+        if (!item->socket)
+            set_ready(item, to_zmq_events(item, events[n].events));
+        else if (!item->state)
+            query_socket(item);
     }
 }
 
 /* A callback may remove any item, so the cursor is kept in the set. */
 static void run_callbacks(struct pollset *p)
 {
-    struct pollset_item *i;
+    struct pollset_item *item;
 
     p->next = TAILQ_FIRST(&p->ready);
-    while ((i = p->next)) {
-        p->next = TAILQ_NEXT(i, by_ready);
-        if (i->on_ready)
-            i->on_ready(i->arg);
+    while ((item = p->next)) {
+        p->next = TAILQ_NEXT(item, by_ready);
+        if (item->on_ready)
+            item->on_ready(item->arg);
     }
 }
 
 void pollset_wait(struct pollset *p, kith_time until_us)
 {
-    struct pollset_item *i;
+    struct pollset_item *item;
 
-    while ((i = TAILQ_FIRST(&p->ready)))
-        clear_ready(i);
+    while ((item = TAILQ_FIRST(&p->ready)))
+        clear_ready(item);
     recheck_sockets(p);
     collect_epoll_events(p, TAILQ_EMPTY(&p->ready) ? timeout_until(until_us) : 0);
     run_callbacks(p);

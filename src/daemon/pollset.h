@@ -49,36 +49,36 @@ void pollset_init(struct pollset *p);
 void pollset_deinit(struct pollset *p); /* the set must be empty */
 
 /* Adds a ZeroMQ socket, initially for ZMQ_POLLIN, from the next wait on. `on_ready` may be NULL. */
-void pollset_add(struct pollset *p, struct pollset_item *i, void *socket,
+void pollset_add(struct pollset *p, struct pollset_item *item, void *socket,
                  pollset_callback *on_ready, void *arg);
 /* An actor's pipe, on which it receives jobs and sends reports. It is queried before every wait, so a send needs no
  * pollset_touch(). */
-void pollset_add_pipe(struct pollset *p, struct pollset_item *i, void *socket);
+void pollset_add_pipe(struct pollset *p, struct pollset_item *item, void *socket);
 /* Initially for ZMQ_POLLIN. */
-void pollset_add_fd(struct pollset *p, struct pollset_item *i, int fd, pollset_callback *on_ready,
-                    void *arg);
-void pollset_remove(struct pollset_item *i); /* does nothing if the item is in no set */
+void pollset_add_fd(struct pollset *p, struct pollset_item *item, int fd,
+                    pollset_callback *on_ready, void *arg);
+void pollset_remove(struct pollset_item *item); /* does nothing if the item is in no set */
 
 /* Sets the events of a descriptor: ZMQ_POLLIN, ZMQ_POLLOUT, both, or 0, which also suppresses hangups. Does nothing
  * if the item is in no set. */
-void pollset_want(struct pollset_item *i, short events);
+void pollset_want(struct pollset_item *item, short events);
 
 /* Sets whether to also wait for a socket to become writable. Does nothing if the item is in no set. */
-void pollset_want_out(struct pollset_item *i, bool out);
+void pollset_want_out(struct pollset_item *item, bool out);
 
 /* Call after sending on the item's socket: a send can consume the descriptor's notification of incoming messages.
  * Does nothing if the item is in no set. */
-void pollset_touch(struct pollset_item *i);
+void pollset_touch(struct pollset_item *item);
 /* Call when the socket was just found empty. It is then not queried until its descriptor signals. */
-void pollset_mark_idle(struct pollset_item *i);
+void pollset_mark_idle(struct pollset_item *item);
 
 /* Waits until an item is ready or until `until_us`. It may return early with no item ready. */
 void pollset_wait(struct pollset *p, kith_time until_us);
 
 /* The events of the last wait, or 0. */
-static inline short pollset_ready(const struct pollset_item *i)
+static inline short pollset_ready(const struct pollset_item *item)
 {
-    return i->state;
+    return item->state;
 }
 
 #endif

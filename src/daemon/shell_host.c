@@ -45,7 +45,7 @@ static uint64_t free_disk_bytes(const char *dir)
     return statvfs(dir, &s) == 0 ? (uint64_t)s.f_bavail * s.f_frsize : 0;
 }
 
-uint64_t shell_host_disk(const char *dir)
+uint64_t shell_host_disk_size(const char *dir)
 {
     struct statvfs s;
     return statvfs(dir, &s) == 0 ? (uint64_t)s.f_blocks * s.f_frsize : 0;
@@ -168,13 +168,14 @@ static uint64_t sample_competitors(struct host_sampler *s)
     read_proc_file(&s->schedstat_fd, "/proc/thread-self/schedstat", text, sizeof text);
     uint64_t waited_ns = strtoull(text + strcspn(text, " "), &next, 10);
     uint64_t slices = strtoull(next, /* end= */ NULL, 10);
-    uint64_t most = UINT16_MAX;
+    uint64_t limit = UINT16_MAX;
 
     if (slices > s->slices)
-        most = min_u64(most, (waited_ns - s->waited_ns) / (slices - s->slices) / WAIT_PER_TASK_NS);
+        limit =
+            min_u64(limit, (waited_ns - s->waited_ns) / (slices - s->slices) / WAIT_PER_TASK_NS);
     s->waited_ns = waited_ns;
     s->slices = slices;
-    return most;
+    return limit;
 }
 
 /* Returns the runnable tasks per CPU, from the field "RUNNABLE/ALL" of /proc/loadavg (proc(5)); the load averages

@@ -6,7 +6,7 @@
 
 struct lookups {
     struct shell_lookups *shared;
-    zsock_t *pipe, *onward;
+    zsock_t *pipe, *forward_to;
     struct lookup_file *file;
     uint64_t handled;
     bool out_of_date;  /* a write failed: drop updates until the next full update */
@@ -92,8 +92,8 @@ static void mark_job_done(struct lookups *l)
 /* Heartbeats are not forwarded, because the receiver reads the file's age itself. */
 static void forward_job(struct lookups *l, struct job *j, bool written)
 {
-    if (l->onward != NULL && written)
-        actor_msg_send(l->onward, j);
+    if (l->forward_to != NULL && written)
+        actor_msg_send(l->forward_to, j);
     else
         job_free(j);
 }
@@ -102,7 +102,7 @@ static void run_actor(zsock_t *pipe, void *arg)
 {
     struct shell_lookups *shared = arg;
     struct lookups l = {
-        .shared = shared, .pipe = pipe, .file = shared->file, .onward = shared->onward};
+        .shared = shared, .pipe = pipe, .file = shared->file, .forward_to = shared->forward_to};
     bool end = false;
     zsock_signal(pipe, 0);
     while (!end) {

@@ -23,7 +23,7 @@
  * read. */
 struct shell_lookups { /* must outlive the actor */
     struct lookup_file *file;
-    zsock_t *onward; /* receives written jobs and their ownership; may be NULL */
+    zsock_t *forward_to; /* receives written jobs and their ownership; may be NULL */
     zactor_t *actor;
     uint64_t submitted;        /* number of jobs sent to the actor */
     atomic_uint_fast64_t done; /* number of jobs applied; stops while the file is out of date */

@@ -50,7 +50,8 @@ void notify_open(struct notify *n)
 {
     const char *path = getenv("NOTIFY_SOCKET");
 
-    *n = (struct notify){.fd = path ? connect_to(path) : -1, .every_us = path ? watchdog_us() : 0};
+    *n = (struct notify){.fd = path ? connect_to(path) : -1,
+                         .ping_interval_us = path ? watchdog_us() : 0};
 }
 
 void notify_close(struct notify *n)
@@ -82,10 +83,10 @@ void notify_keepalive(struct notify *n, kith_time now_us)
 {
     if (n->stopping)
         send_state(n, "EXTEND_TIMEOUT_USEC=60000000");
-    if (n->every_us <= 0 || now_us < n->next_us)
+    if (n->ping_interval_us <= 0 || now_us < n->next_ping_us)
         return;
     send_state(n, "WATCHDOG=1");
-    n->next_us = now_us + n->every_us;
+    n->next_ping_us = now_us + n->ping_interval_us;
 }
 
 /* ---- shutdown of the host ---- */

@@ -13,9 +13,9 @@
  */
 
 struct notify {
-    int fd;             /* socket to systemd, or -1 */
-    kith_time every_us; /* interval of watchdog pings; 0 without a watchdog */
-    kith_time next_us;
+    int fd;                     /* socket to systemd, or -1 */
+    kith_time ping_interval_us; /* interval of watchdog pings; 0 without a watchdog */
+    kith_time next_ping_us;
     bool stopping;
 };
 

@@ -38,7 +38,7 @@ struct writer {
  * text. Any other message stops the thread. */
 static void run_checkpointer(zsock_t *pipe, void *arg)
 {
-    struct checkpointer_args *f = arg;
+    struct checkpointer_args *args = arg;
     struct buf why = {0};
     uint8_t command;
     zsock_signal(pipe, 0);
@@ -49,10 +49,10 @@ static void run_checkpointer(zsock_t *pipe, void *arg)
         if (rc != (int)sizeof command)
             break;
         buf_reset(&why);
-        int errors[2] = {store_checkpoint(f->store, &why), 0};
+        int errors[2] = {store_checkpoint(args->store, &why), 0};
         if (command == DO_CHECKPOINT_AND_BACKUP && errors[0] == 0) {
-            char *path = bytes_to_str(f->path);
-            errors[1] = store_copy(f->store, path, &why);
+            char *path = bytes_to_str(args->path);
+            errors[1] = store_copy(args->store, path, &why);
             mem_free(path);
         }
         zmq_send(zsock_resolve(pipe), errors, sizeof errors, ZMQ_SNDMORE);
@@ -76,7 +76,7 @@ static void start_checkpoint(struct writer *w)
     zmq_send(zsock_resolve(w->checkpointer), &command, sizeof command, 0);
 }
 
-static uint64_t bytes_of_file(struct bytes path)
+static uint64_t get_file_size(struct bytes path)
 {
     char *text = bytes_to_str(path);
     struct stat st;
@@ -91,7 +91,7 @@ static void finish_backup(struct writer *w, bool ok, const char *why)
     struct report *r = report_new(EVENT_BACKED_UP);
     r->event.backed_up = (struct event_backed_up){.number = b->number};
     if (ok)
-        r->event.backed_up.bytes = bytes_of_file(b->path);
+        r->event.backed_up.bytes = get_file_size(b->path);
     else
         r->event.backed_up.why = arena_bytes(&r->mem, bytes_str(why));
     actor_msg_send(w->pipe, r);
@@ -151,7 +151,7 @@ static void commit_batches(struct writer *w)
     start_checkpoint(w);
 }
 
-static size_t bytes_of_job(const struct job *j)
+static size_t get_job_size(const struct job *j)
 {
     const struct effect_store *s = &j->effects.items[0].store;
     size_t bytes = 0;
@@ -189,7 +189,7 @@ static void handle_job(struct writer *w, struct job *j)
         job_free(j);
     } else {
         w->jobs[w->count++] = j;
-        w->bytes += bytes_of_job(j);
+        w->bytes += get_job_size(j);
         if (w->count == BATCH_MAX || w->bytes >= BATCH_BYTES)
             commit_batches(w);
     }

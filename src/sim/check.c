@@ -19,8 +19,8 @@
 #define IN_FLIGHT_GRACE (5 * KITH_SEC)
 
 /* One version of one row, as its origin first wrote it. */
-struct seen {
-    TREE_ENTRY(seen) by_version;
+struct row_version {
+    TREE_ENTRY(row_version) by_version;
     struct bytes key; /* storage key, owned */
     struct version version;
     struct ulid origin;
@@ -30,8 +30,8 @@ struct seen {
     bool future;         /* stamped so far in the future that other hosts reject it */
     /* When its origin dropped its data, so that it may be lost; otherwise 0. */
     kith_time dropped_us;
-    bool replicated;   /* has reached another host */
-    struct seen *next; /* in the origin's list of writes that are not on disk yet */
+    bool replicated;          /* has reached another host */
+    struct row_version *next; /* in the origin's list of writes that are not on disk yet */
 };
 
 /* ---- health ---- */
@@ -42,42 +42,44 @@ struct seen {
  * or slow disk can delay the start indefinitely, so the time is then measured at the beginning of that wait. */
 #define HEALTHY_WINDOW (10 * KITH_SEC)
 
-struct healthy {
+struct healthy_entry {
     struct ulid service;
     kith_time at_us; /* when it was last seen healthy */
     bool current;
 };
 
 struct healthy_log { /* zero-initialize before use */
-    struct healthy *items;
+    struct healthy_entry *items;
     size_t count;
 };
 
-static struct healthy *healthy_of(struct healthy_log *w, const struct ulid *service)
+static struct healthy_entry *find_or_add_healthy(struct healthy_log *history,
+                                                 const struct ulid *service)
 {
-    for (size_t i = 0; i < w->count; i++) {
-        if (ulid_equal(&w->items[i].service, service))
-            return &w->items[i];
+    for (size_t i = 0; i < history->count; i++) {
+        if (ulid_equal(&history->items[i].service, service))
+            return &history->items[i];
     }
-    w->items = mem_grow(w->items, w->count + 1, sizeof(*w->items));
-    w->items[w->count] = (struct healthy){.service = *service};
-    return &w->items[w->count++];
+    history->items = mem_grow(history->items, history->count + 1, sizeof(*history->items));
+    history->items[history->count] = (struct healthy_entry){.service = *service};
+    return &history->items[history->count++];
 }
 
 /* A service that was healthy at the previous call counts as healthy until now. */
-static void healthy_note(struct healthy_log *w, const struct ulid *node, const struct state *state,
-                         const struct members *members, kith_time now_us)
+static void update_healthy_log(struct healthy_log *history, const struct ulid *node,
+                               const struct state *state, const struct members *members,
+                               kith_time now_us)
 {
     struct arena mem = {0};
     struct ulid *list;
-    size_t n = sim_view_healthy(state, members, node, &list, &mem);
-    for (size_t i = 0; i < w->count; i++) {
-        if (w->items[i].current)
-            w->items[i].at_us = now_us;
-        w->items[i].current = false;
+    size_t n = sim_view_list_healthy(state, members, node, &list, &mem);
+    for (size_t i = 0; i < history->count; i++) {
+        if (history->items[i].current)
+            history->items[i].at_us = now_us;
+        history->items[i].current = false;
     }
     for (size_t i = 0; i < n; i++) {
-        struct healthy *h = healthy_of(w, &list[i]);
+        struct healthy_entry *h = find_or_add_healthy(history, &list[i]);
         h->at_us = now_us;
         h->current = true;
     }
@@ -85,12 +87,12 @@ static void healthy_note(struct healthy_log *w, const struct ulid *node, const s
 }
 
 /* Returns whether the service was healthy within HEALTHY_WINDOW before `at_us`. */
-static bool was_recently_healthy(const struct healthy_log *w, const struct ulid *service,
+static bool was_recently_healthy(const struct healthy_log *history, const struct ulid *service,
                                  kith_time at_us)
 {
-    for (size_t i = 0; i < w->count; i++) {
-        if (ulid_equal(&w->items[i].service, service))
-            return at_us - w->items[i].at_us <= HEALTHY_WINDOW;
+    for (size_t i = 0; i < history->count; i++) {
+        if (ulid_equal(&history->items[i].service, service))
+            return at_us - history->items[i].at_us <= HEALTHY_WINDOW;
     }
     return false;
 }
@@ -106,7 +108,7 @@ static int version_compare(const struct version *a, const struct version *b)
     return 0;
 }
 
-static int seen_compare(const struct seen *a, const struct seen *b)
+static int compare_row_versions(const struct row_version *a, const struct row_version *b)
 {
     int c = bytes_compare(a->key, b->key);
     if (c == 0)
@@ -115,13 +117,13 @@ static int seen_compare(const struct seen *a, const struct seen *b)
         c = ulid_compare(&a->origin, &b->origin);
     return c;
 }
-TREE_DEFINE(seen_tree, seen, by_version, seen_compare)
+TREE_DEFINE(seen_tree, row_version, by_version, compare_row_versions)
 
 struct host_record {
     struct ulid node;
     struct healthy_log healthy;
-    struct seen *pending, **end; /* writes that are not on disk yet, oldest first */
-    kith_time pending_us;        /* since when that list has been non-empty */
+    struct row_version *pending, **end; /* writes that are not on disk yet, oldest first */
+    kith_time pending_us;               /* since when that list has been non-empty */
 };
 
 struct check {
@@ -146,7 +148,7 @@ struct check *check_new(uint32_t hosts, bool off)
     return c;
 }
 
-static void seen_free(struct check *c, struct seen *s)
+static void free_row_version(struct check *c, struct row_version *s)
 {
     TREE_REMOVE(seen_tree, &c->seen, s);
     mem_free((void *)(uintptr_t)s->key.data);
@@ -156,9 +158,9 @@ static void seen_free(struct check *c, struct seen *s)
 
 void check_free(struct check *c)
 {
-    struct seen *s, *next;
+    struct row_version *s, *next;
     TREE_FOREACH_SAFE(s, seen_tree, &c->seen, next)
-    seen_free(c, s);
+    free_row_version(c, s);
     for (uint32_t i = 0; i < c->hosts_n; i++)
         mem_free(c->hosts[i].healthy.items);
     for (size_t i = 0; i < c->violations_n; i++)
@@ -168,38 +170,38 @@ void check_free(struct check *c)
     mem_free(c);
 }
 
-void check_host(struct check *c, uint32_t host, const struct ulid *node)
+void check_set_node(struct check *c, uint32_t host, const struct ulid *node)
 {
     c->hosts[host].node = *node;
 }
 
-void check_boot(struct check *c, uint32_t host)
+void check_on_boot(struct check *c, uint32_t host)
 {
     c->hosts[host].healthy.count = 0;
 }
 
 /* Batches up to `token` are on disk. */
-static void mark_stored(struct host_record *w, uint64_t token)
+static void mark_stored(struct host_record *h, uint64_t token)
 {
-    while (w->pending && w->pending->token <= token) {
-        struct seen *s = w->pending;
-        w->pending = s->next;
+    while (h->pending && h->pending->token <= token) {
+        struct row_version *s = h->pending;
+        h->pending = s->next;
         s->token = 0;
     }
-    if (!w->pending)
-        w->end = &w->pending;
+    if (!h->pending)
+        h->end = &h->pending;
 }
 
-void check_crash(struct check *c, uint32_t host, uint64_t kept)
+void check_on_crash(struct check *c, uint32_t host, uint64_t kept)
 {
-    struct host_record *w = &c->hosts[host];
-    mark_stored(w, kept);
-    while (w->pending) {
-        struct seen *s = w->pending;
-        w->pending = s->next;
-        seen_free(c, s);
+    struct host_record *h = &c->hosts[host];
+    mark_stored(h, kept);
+    while (h->pending) {
+        struct row_version *s = h->pending;
+        h->pending = s->next;
+        free_row_version(c, s);
     }
-    w->end = &w->pending;
+    h->end = &h->pending;
 }
 
 void check_violation(struct check *c, uint32_t host, kith_time now_us, const char *format, ...)
@@ -218,7 +220,7 @@ void check_violation(struct check *c, uint32_t host, kith_time now_us, const cha
     buf_deinit(&text);
 }
 
-size_t check_violations(const struct check *c, const char *const **ret)
+size_t check_get_violations(const struct check *c, const char *const **ret)
 {
     *ret = (const char *const *)c->violations;
     return c->violations_n;
@@ -247,29 +249,29 @@ static void report_record(struct check *c, uint32_t host, kith_time now_us, cons
 /* Returns whether a newer version of the row is on disk. A row that is superseded while the disk refuses writes is
  * never stored. Frames built in between still carry it, and are sent once the newer row is stored. That is harmless,
  * because the newer row wins everywhere. */
-static bool is_outdated(struct check *c, struct seen *key)
+static bool is_outdated(struct check *c, struct row_version *key)
 {
-    struct seen *s = TREE_FROM(seen_tree, &c->seen, key);
+    struct row_version *s = TREE_FROM(seen_tree, &c->seen, key);
     for (; s && bytes_equal(s->key, key->key); s = TREE_NEXT(seen_tree, &c->seen, s)) {
-        if (s->token == 0 && seen_compare(s, key) > 0)
+        if (s->token == 0 && compare_row_versions(s, key) > 0)
             return true;
     }
     return false;
 }
 
-static void add_seen(struct check *c, uint32_t host, const struct seen *key, struct bytes record,
-                     uint64_t token)
+static void add_row_version(struct check *c, uint32_t host, const struct row_version *key,
+                            struct bytes record, uint64_t token)
 {
-    struct host_record *w = &c->hosts[host];
-    struct seen *s = mem_alloc(sizeof(*s));
+    struct host_record *h = &c->hosts[host];
+    struct row_version *s = mem_alloc(sizeof(*s));
     *s = *key;
     s->key.data = mem_copy(key->key.data, key->key.len);
     s->record = bytes_of(mem_copy(record.data, record.len), record.len);
     s->token = token;
     TREE_INSERT(seen_tree, &c->seen, s);
     if (token > 0) {
-        *w->end = s;
-        w->end = &s->next;
+        *h->end = s;
+        h->end = &s->next;
     }
 }
 
@@ -292,15 +294,16 @@ static void add_proposed(struct check *c, uint32_t host, kith_time now_us, struc
     struct buf name = {0};
     if (record_decode(&r, record, &mem, &err) == 0) {
         state_storage_key(&name, r.table, r.namespace, r.key);
-        struct seen key = {.key = buf_bytes(&name), .version = r.version, .origin = r.origin};
-        struct seen *s = TREE_FIND(seen_tree, &c->seen, &key);
+        struct row_version key = {
+            .key = buf_bytes(&name), .version = r.version, .origin = r.origin};
+        struct row_version *s = TREE_FIND(seen_tree, &c->seen, &key);
         bool own = ulid_equal(&r.origin, &c->hosts[host].node);
         if (s && !own) {
             s->replicated = true; /* a later proposer may complete it from this copy */
         } else if (!s && own) {
             key.future = has_future_stamp(&r, now_us);
             key.undecided = true;
-            add_seen(c, host, &key, record, token);
+            add_row_version(c, host, &key, record, token);
         }
     }
     buf_deinit(&name);
@@ -311,8 +314,9 @@ static void add_proposed(struct check *c, uint32_t host, kith_time now_us, struc
  * future. If the content is unchanged, the original no longer counts as the newest version. */
 static void exempt_restamped(struct check *c, struct bytes storage_key, const struct record *r)
 {
-    struct seen key = {.key = storage_key, .version = r->based_on, .origin = r->based_on_origin};
-    struct seen *before =
+    struct row_version key = {
+        .key = storage_key, .version = r->based_on, .origin = r->based_on_origin};
+    struct row_version *before =
         table_rule(r->table) == RULE_STAMP && version_compare(&r->based_on, &r->version) > 0
             ? TREE_FIND(seen_tree, &c->seen, &key)
             : NULL;
@@ -339,14 +343,14 @@ static void check_write(struct check *c, uint32_t host, kith_time now_us,
     exempt_restamped(c, w->key, &r);
     if (is_owned_table(r.table) && (r.key.len < 16 || memcmp(r.key.data, r.origin.b, 16) != 0))
         report_record(c, host, now_us, "holds a row that its origin does not own", &r);
-    struct seen key = {.key = w->key, .version = r.version, .origin = r.origin};
-    struct seen *s = TREE_FIND(seen_tree, &c->seen, &key);
+    struct row_version key = {.key = w->key, .version = r.version, .origin = r.origin};
+    struct row_version *s = TREE_FIND(seen_tree, &c->seen, &key);
     bool own = ulid_equal(&r.origin, &c->hosts[host].node);
     if (!s && !own && !is_outdated(c, &key))
         report_record(c, host, now_us, "a row appears that its origin never stored", &r);
     if (!s) {
         key.future = has_future_stamp(&r, now_us);
-        add_seen(c, host, &key, w->value, own ? token : 0);
+        add_row_version(c, host, &key, w->value, own ? token : 0);
     }
     if (s)
         s->undecided = false;
@@ -362,7 +366,7 @@ static void check_write(struct check *c, uint32_t host, kith_time now_us,
     arena_deinit(&mem);
 }
 
-bool check_starts_empty(const struct effects *effects)
+bool check_is_state_reset(const struct effects *effects)
 {
     for (size_t i = 0; i < effects->count; i++) {
         const struct effect *e = &effects->items[i];
@@ -375,9 +379,9 @@ bool check_starts_empty(const struct effects *effects)
 }
 
 /* The host's earlier writes may have reached other hosts, or may exist only in its export. */
-void check_dropped(struct check *c, uint32_t host, kith_time now_us, bool gone)
+void check_on_data_dropped(struct check *c, uint32_t host, kith_time now_us, bool gone)
 {
-    struct seen *s;
+    struct row_version *s;
     TREE_FOREACH (s, seen_tree, &c->seen)
         if (s->dropped_us == 0 && ulid_equal(&s->origin, &c->hosts[host].node)) {
             s->dropped_us = now_us;
@@ -388,8 +392,8 @@ void check_dropped(struct check *c, uint32_t host, kith_time now_us, bool gone)
 /* Returns whether a newer tombstone for the key is on its origin's disk. */
 static bool is_deleted(struct check *c, struct bytes storage_key, const struct record *row)
 {
-    struct seen key = {.key = storage_key, .version = row->version};
-    struct seen *s = TREE_FROM(seen_tree, &c->seen, &key);
+    struct row_version key = {.key = storage_key, .version = row->version};
+    struct row_version *s = TREE_FROM(seen_tree, &c->seen, &key);
     bool deleted = false;
     for (; s && !deleted && bytes_equal(s->key, storage_key);
          s = TREE_NEXT(seen_tree, &c->seen, s)) {
@@ -406,15 +410,16 @@ static bool is_deleted(struct check *c, struct bytes storage_key, const struct r
 static void check_removed(struct check *c, uint32_t host, kith_time now_us, const struct disk *disk,
                           const struct state *state, struct bytes storage_key)
 {
-    struct bytes held = disk_last(disk, storage_key); /* other hosts may have newer versions */
+    struct bytes stored =
+        disk_get_latest(disk, storage_key); /* other hosts may have newer versions */
     struct record r;
     struct wire_error err;
     struct arena mem = {0};
     /* A tombstone is removed once all hosts have it. If that happens too early, check_newest() finds the resurrected
      * row. A disk that refused the tombstone may see only its removal. */
-    if (held.len > 0 && record_decode(&r, held, &mem, &err) == 0 && r.expires_ms == 0 &&
+    if (stored.len > 0 && record_decode(&r, stored, &mem, &err) == 0 && r.expires_ms == 0 &&
         !(r.flags & ROW_TOMBSTONE) &&
-        !(is_owned_table(r.table) && sim_view_forgotten(state, r.key, r.version.major)) &&
+        !(is_owned_table(r.table) && sim_view_is_forgotten(state, r.key, r.version.major)) &&
         !is_deleted(c, storage_key, &r))
         report_record(c, host, now_us, "a row is removed without a tombstone", &r);
     arena_deinit(&mem);
@@ -431,7 +436,7 @@ static void check_start(struct check *c, uint32_t host, kith_time now_us, kith_t
                         const struct effect_start *start, const struct state *state)
 {
     struct ulid needs[64];
-    size_t n = sim_view_needs(state, &c->hosts[host].node, &start->instance, needs, 64);
+    size_t n = sim_view_list_needs(state, &c->hosts[host].node, &start->instance, needs, 64);
     for (size_t i = 0; i < n; i++) {
         if (!was_recently_healthy(&c->hosts[host].healthy, &needs[i], decided_us))
             check_violation(c, host, now_us, "%.*s starts before what it needs is healthy",
@@ -444,14 +449,14 @@ static void check_start(struct check *c, uint32_t host, kith_time now_us, kith_t
 static void check_proposal(struct check *c, uint32_t host, kith_time now_us,
                            const struct store_write *w, uint64_t token)
 {
-    struct held_row held;
+    struct held_row accepted;
     struct arena mem = {0};
     struct wire_error err;
-    if (held_row_decode(&held, w->value, &mem, &err) != 0)
+    if (held_row_decode(&accepted, w->value, &mem, &err) != 0)
         check_violation(c, host, now_us, "keeps what is no held_row: %s %s", err.field, err.why);
     else
-        for (uint32_t i = 0; i < held.records_n; i++)
-            add_proposed(c, host, now_us, held.records[i], token);
+        for (uint32_t i = 0; i < accepted.records_n; i++)
+            add_proposed(c, host, now_us, accepted.records[i], token);
     arena_deinit(&mem);
 }
 
@@ -461,18 +466,18 @@ void check_step(struct check *c, uint32_t host, kith_time now_us, const struct e
     bool health_changed = false, starts = false;
     if (c->off)
         return;
-    bool starts_empty = check_starts_empty(effects);
+    bool starts_empty = check_is_state_reset(effects);
     if (starts_empty)
-        check_dropped(c, host, now_us, /* gone= */ false);
+        check_on_data_dropped(c, host, now_us, /* gone= */ false);
     struct host_record *record = &c->hosts[host];
     /* This step's effects may have been waiting for a full disk since this time. */
     kith_time decided_us = record->pending ? record->pending_us : now_us;
-    mark_stored(record, disk_durable(disk));
+    mark_stored(record, disk_durable_token(disk));
     bool idle = !record->pending;
     for (size_t i = 0; i < effects->count; i++) {
         const struct effect *e = &effects->items[i];
         starts = starts || e->kind == EFFECT_START;
-        if (e->wait > disk_durable(disk))
+        if (e->wait > disk_durable_token(disk))
             check_violation(c, host, now_us,
                             "an effect of kind %d leaves before batch %llu is on disk",
                             (int)e->kind, (unsigned long long)e->wait);
@@ -493,7 +498,7 @@ void check_step(struct check *c, uint32_t host, kith_time now_us, const struct e
     if (idle)
         record->pending_us = now_us;
     if (health_changed || starts)
-        healthy_note(&record->healthy, &record->node, state, members, now_us);
+        update_healthy_log(&record->healthy, &record->node, state, members, now_us);
     for (size_t i = 0; starts && i < effects->count; i++) {
         if (effects->items[i].kind == EFFECT_START)
             check_start(c, host, now_us, decided_us, &effects->items[i].start, state);
@@ -514,7 +519,7 @@ void check_acknowledged(struct check *c, uint32_t host, kith_time now_us,
 }
 
 static void check_newest(struct check *c, uint32_t host, kith_time now_us,
-                         const struct state *state, const struct seen *s)
+                         const struct state *state, const struct row_version *s)
 {
     struct record r;
     struct wire_error err;
@@ -541,7 +546,7 @@ void check_final(struct check *c, uint32_t host, kith_time now_us, const struct 
             check_violation(c, host, now_us, "command %s was acknowledged and is lost",
                             ulid_text(&c->acknowledged[i]).s);
     }
-    struct seen *s, *last = NULL;
+    struct row_version *s, *last = NULL;
     TREE_FOREACH (s, seen_tree, &c->seen) {
         if (last && !bytes_equal(last->key, s->key)) {
             check_newest(c, host, now_us, state, last);

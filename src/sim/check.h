@@ -28,22 +28,22 @@ struct check;
 /* With `off`, the per-step and final checks are skipped, but check_violation() still records. */
 struct check *check_new(uint32_t hosts, bool off);
 void check_free(struct check *c);
-void check_host(struct check *c, uint32_t host, const struct ulid *node);
+void check_set_node(struct check *c, uint32_t host, const struct ulid *node);
 /* Allows the host's writes so far to be lost. With `gone`, the host itself is gone, and rows that it sent may still
  * arrive at any time. */
-void check_dropped(struct check *c, uint32_t host, kith_time now_us, bool gone);
+void check_on_data_dropped(struct check *c, uint32_t host, kith_time now_us, bool gone);
 /* Call when a host's daemon starts. Clears the record of the services that it saw healthy. */
-void check_boot(struct check *c, uint32_t host);
+void check_on_boot(struct check *c, uint32_t host);
 /* Call when a host's daemon has exited. Its batches after token `kept` are lost. They must never have been sent, so
  * their versions may be reused. */
-void check_crash(struct check *c, uint32_t host, uint64_t kept);
+void check_on_crash(struct check *c, uint32_t host, uint64_t kept);
 
 /* Checks one step of a host: its effects before they are executed, and its resulting state. */
 void check_step(struct check *c, uint32_t host, kith_time now_us, const struct effects *effects,
                 const struct state *state, const struct members *members, const struct disk *disk);
 
 /* Returns whether the host drops all its rows in this step, because it was forgotten. */
-bool check_starts_empty(const struct effects *effects);
+bool check_is_state_reset(const struct effects *effects);
 
 /* Call when a client has received the acknowledgement of a command. */
 void check_acknowledged(struct check *c, uint32_t host, kith_time now_us,
@@ -56,7 +56,7 @@ void check_final(struct check *c, uint32_t host, kith_time now_us, const struct 
 void check_violation(struct check *c, uint32_t host, kith_time now_us, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 /* The first CHECK_VIOLATIONS_MAX messages. */
-size_t check_violations(const struct check *c, const char *const **ret);
+size_t check_get_violations(const struct check *c, const char *const **ret);
 size_t check_acknowledged_count(const struct check *c);
 
 #endif

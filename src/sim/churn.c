@@ -8,8 +8,8 @@
 
 #include <stdio.h>
 
-#define CLUSTER_IS_UP (3 * KITH_SEC)
-#define NO_HOST       UINT32_MAX
+#define STARTUP_TIME (3 * KITH_SEC)
+#define NO_HOST      UINT32_MAX
 
 enum action {                     /* field `a` of a SIM_CHURN item */
               ACTION_APPLY,       /* the service and the periodic job */
@@ -53,13 +53,13 @@ struct churn *churn_new(struct site_world *w, struct plan *plan, bool moves)
     *c = (struct churn){.w = w,
                         .plan = plan,
                         .check = churn_check_new(w),
-                        .clients = churn_clients_new(w, CLUSTER_IS_UP),
+                        .clients = churn_clients_new(w, STARTUP_TIME),
                         .moves = moves,
                         .forgetting = NO_HOST};
     if (moves)
-        schedule_action(c, ACTION_APPLY_STATE, 0, 0, CLUSTER_IS_UP);
-    schedule_action(c, ACTION_APPLY, 0, 0, CLUSTER_IS_UP);
-    schedule_action(c, ACTION_APPLY_ONCE, 0, 0, CLUSTER_IS_UP);
+        schedule_action(c, ACTION_APPLY_STATE, 0, 0, STARTUP_TIME);
+    schedule_action(c, ACTION_APPLY, 0, 0, STARTUP_TIME);
+    schedule_action(c, ACTION_APPLY_ONCE, 0, 0, STARTUP_TIME);
     return c;
 }
 
@@ -83,7 +83,7 @@ static struct ulid command_id(struct churn *c, uint32_t host, kith_time now_us)
 {
     struct ulid id;
 
-    ulid_next(&c->ulids, &id, site_wall(c->w->sites[host], now_us), c->w->rng);
+    ulid_next(&c->ulids, &id, site_wall_us(c->w->sites[host], now_us), c->w->rng);
     return id;
 }
 
@@ -104,7 +104,7 @@ static void apply_specs(struct churn *c, uint32_t host, const struct service_spe
 {
     struct apply request = {.id = command_id(c, host, now_us), .specs = specs, .specs_n = n};
 
-    churn_clients_command(c->clients, host, WIRE_APPLY, &request, now_us);
+    churn_clients_send(c->clients, host, WIRE_APPLY, &request, now_us);
 }
 
 static void apply_services(struct churn *c, uint32_t host, kith_time now_us)
@@ -120,10 +120,10 @@ static void apply_services(struct churn *c, uint32_t host, kith_time now_us)
         job_spec(CHURN_JOB, (struct job_spec){.kind = JOB_KIND_EVERY, .every_ms = 9000})};
 
     specs[0].partition = specs[1].partition = PARTITION_QUORUM;
-    apply_specs(c, host, specs, now_us == CLUSTER_IS_UP ? 2 : 1, now_us);
+    apply_specs(c, host, specs, now_us == STARTUP_TIME ? 2 : 1, now_us);
 }
 
-static void apply_once(struct churn *c, kith_time now_us)
+static void apply_once_job(struct churn *c, kith_time now_us)
 {
     char name[16];
 
@@ -142,10 +142,10 @@ static void remove_service(struct churn *c, uint32_t host, kith_time now_us)
                              .service = bytes_str(CHURN_SERVICE),
                              .force = rng_below(c->w->rng, 2) == 0};
 
-    churn_clients_command(c->clients, host, WIRE_CHANGE, &request, now_us);
+    churn_clients_send(c->clients, host, WIRE_CHANGE, &request, now_us);
 }
 
-static void apply_state(struct churn *c, kith_time now_us)
+static void apply_stateful_service(struct churn *c, kith_time now_us)
 {
     struct bytes program = bytes_str("/usr/bin/example");
     struct service_spec spec = {.name = bytes_str(CHURN_STATE),
@@ -160,8 +160,8 @@ static void apply_state(struct churn *c, kith_time now_us)
     schedule_action(c, ACTION_MOVE, 0, 0, now_us + KITH_SEC);
 }
 
-static void change_at(struct churn *c, uint32_t host, enum command_kind kind, uint32_t target,
-                      kith_time now_us)
+static void send_change(struct churn *c, uint32_t host, enum command_kind kind, uint32_t target,
+                        kith_time now_us)
 {
     struct ulid_text node = ulid_text(site_node(c->w->sites[target]));
     struct change request = {
@@ -169,15 +169,15 @@ static void change_at(struct churn *c, uint32_t host, enum command_kind kind, ui
 
     if (kind == COMMAND_KIND_MOVE)
         request.service = bytes_str(CHURN_STATE);
-    churn_clients_command(c->clients, host, WIRE_CHANGE, &request, now_us);
+    churn_clients_send(c->clients, host, WIRE_CHANGE, &request, now_us);
 }
 
-static void move_state(struct churn *c, kith_time now_us)
+static void move_stateful_service(struct churn *c, kith_time now_us)
 {
     uint32_t host = random_host(c), target = random_host(c);
     bool drains = rng_below(c->w->rng, 8) == 0;
 
-    change_at(c, host, drains ? COMMAND_KIND_DRAIN : COMMAND_KIND_MOVE, target, now_us);
+    send_change(c, host, drains ? COMMAND_KIND_DRAIN : COMMAND_KIND_MOVE, target, now_us);
     if (drains)
         schedule_action(c, ACTION_UNDRAIN, host, target,
                         now_us + rng_between(c->w->rng, KITH_SEC, 5 * KITH_SEC));
@@ -189,12 +189,12 @@ static void move_state(struct churn *c, kith_time now_us)
 static void undrain_host(struct churn *c, const struct sim_item *item)
 {
     if (site_is_working(c->w->sites[item->host]))
-        change_at(c, item->host, COMMAND_KIND_UNDRAIN, (uint32_t)item->b, item->at_us);
+        send_change(c, item->host, COMMAND_KIND_UNDRAIN, (uint32_t)item->b, item->at_us);
     else
         schedule_action(c, ACTION_UNDRAIN, item->host, item->b, item->at_us + KITH_SEC);
 }
 
-static void forget_gone(struct churn *c, kith_time now_us)
+static void forget_wiped_hosts(struct churn *c, kith_time now_us)
 {
     for (uint32_t i = 0; i < c->w->gone_n; i++)
         (void)sim_load_forget(c->w->operator, & c->w->gone[i], now_us);
@@ -211,25 +211,26 @@ static void start_partition(struct churn *c, uint32_t first, uint32_t n, kith_ti
                                .to = first + n,
                                .duration_us = rng_between(c->w->rng, 3 * KITH_SEC, 16 * KITH_SEC)};
 
-    plan_begin(c->plan, &fault, now_us);
+    plan_begin_fault(c->plan, &fault, now_us);
 }
 
 static bool may_lose_a_voter(const struct churn *c)
 {
-    return c->forgetting == NO_HOST && churn_check_all_vote(c->check) && c->leaving == 0;
+    return c->forgetting == NO_HOST && churn_check_all_are_voters(c->check) && c->leaving == 0;
 }
 
-static bool shut_down(struct churn *c, uint32_t host, bool resigns, kith_time back_us,
+static bool shut_down(struct churn *c, uint32_t host, bool resigns, kith_time return_us,
                       kith_time now_us)
 {
     if (!site_is_working(c->w->sites[host]))
         return false;
     if (resigns)
-        churn_clients_command(c->clients, host, WIRE_LEAVE, &(struct leave){0}, now_us);
+        churn_clients_send(c->clients, host, WIRE_LEAVE, &(struct leave){0}, now_us);
     else
-        site_event(c->w->sites[host], &(struct event){.kind = EVENT_STOP, .leave = true}, now_us);
+        site_deliver_event(c->w->sites[host], &(struct event){.kind = EVENT_STOP, .leave = true},
+                           now_us);
     c->leaving++;
-    schedule_action(c, ACTION_RETURN, host, site_run(c->w->sites[host]), back_us);
+    schedule_action(c, ACTION_RETURN, host, site_generation(c->w->sites[host]), return_us);
     return true;
 }
 
@@ -249,7 +250,7 @@ static void restart_when_exited(struct churn *c, const struct sim_item *item)
 {
     struct site *s = c->w->sites[item->host];
 
-    if (site_run(s) == item->b) {
+    if (site_generation(s) == item->b) {
         schedule_action(c, ACTION_RETURN, item->host, item->b, item->at_us + 500 * KITH_MS);
         return;
     }
@@ -264,8 +265,8 @@ static void wipe_host(struct churn *c, const struct plan_fault *f, kith_time now
     struct rng *rng = c->w->rng;
 
     site_kill(s, /* power= */ true, now_us);
-    churn_check_lost_data(c->check, f->host);
-    churn_clients_lost_data(c->clients, f->host);
+    churn_check_on_data_lost(c->check, f->host);
+    churn_clients_on_data_lost(c->clients, f->host);
     site_set_founder(s, rng_below(rng, 2) == 0);
     site_replace(s, now_us);
     if (rng_below(rng, 2) == 0)
@@ -287,7 +288,7 @@ static void recreate_service(struct churn *c, const struct plan_fault *f, kith_t
                     at_us + rng_between(c->w->rng, KITH_MS, 2 * KITH_SEC));
 }
 
-bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us)
+bool churn_begin_fault(struct churn *c, const struct plan_fault *f, kith_time now_us)
 {
     bool happens = true;
 
@@ -333,19 +334,19 @@ static void forget_host(struct churn *c, uint32_t host, kith_time now_us)
 
 /* An operator on the minority side of a partition tries to forget all other hosts. That is refused only with three
  * or more voters. */
-static void forget_rest(struct churn *c, uint32_t host, kith_time now_us)
+static void forget_other_hosts(struct churn *c, uint32_t host, kith_time now_us)
 {
     struct site *at = c->w->sites[host];
 
-    if (!site_is_working(at) || members_alive(peer_members(site_peer(at))) > 1 ||
-        votes_count(peer_state(site_peer(at))) < c->w->sites_n)
+    if (!site_is_working(at) || members_alive_count(peer_members(site_peer(at))) > 1 ||
+        votes_voter_count(peer_state(site_peer(at))) < c->w->sites_n)
         return;
     for (uint32_t i = 0; i < c->w->sites_n; i++) {
         struct ulid_text node = ulid_text(site_node(c->w->sites[i]));
         struct forget request = {.id = command_id(c, host, now_us), .node = bytes_str(node.s)};
 
         if (i != host)
-            churn_clients_command(c->clients, host, WIRE_FORGET, &request, now_us);
+            churn_clients_send(c->clients, host, WIRE_FORGET, &request, now_us);
     }
 }
 
@@ -355,20 +356,20 @@ static void act_until_healed(struct churn *c, const struct sim_item *item)
     if (item->a == ACTION_APPLY)
         apply_services(c, item->host, item->at_us);
     else if (item->a == ACTION_APPLY_ONCE)
-        apply_once(c, item->at_us);
+        apply_once_job(c, item->at_us);
     else if (item->a == ACTION_APPLY_STATE)
-        apply_state(c, item->at_us);
+        apply_stateful_service(c, item->at_us);
     else if (item->a == ACTION_MOVE)
-        move_state(c, item->at_us);
+        move_stateful_service(c, item->at_us);
     else if (item->a == ACTION_REMOVE)
         remove_service(c, item->host, item->at_us);
     else if (item->a == ACTION_FORGET_REST)
-        forget_rest(c, item->host, item->at_us);
+        forget_other_hosts(c, item->host, item->at_us);
     else
         start_partition(c, item->host, (uint32_t)item->b, item->at_us);
 }
 
-void churn_item(struct churn *c, const struct sim_item *item)
+void churn_on_item(struct churn *c, const struct sim_item *item)
 {
     if (item->kind == SIM_CLIENT)
         churn_clients_act(c->clients, item->host, item->at_us);
@@ -379,27 +380,27 @@ void churn_item(struct churn *c, const struct sim_item *item)
     else if (item->a == ACTION_UNDRAIN)
         undrain_host(c, item);
     else if (item->a == ACTION_FORGET_GONE)
-        forget_gone(c, item->at_us);
+        forget_wiped_hosts(c, item->at_us);
     else if (!c->healed)
         act_until_healed(c, item);
 }
 
-void churn_reply(struct churn *c, uint64_t route, struct bytes frame, kith_time now_us)
+void churn_on_reply(struct churn *c, uint64_t route, struct bytes frame, kith_time now_us)
 {
-    churn_clients_reply(c->clients, route, frame, now_us);
+    churn_clients_on_reply(c->clients, route, frame, now_us);
 }
 
-void churn_step(struct churn *c, uint32_t host, const struct effects *effects, kith_time now_us)
+void churn_on_step(struct churn *c, uint32_t host, const struct effects *effects, kith_time now_us)
 {
-    if (check_starts_empty(effects)) {
+    if (check_is_state_reset(effects)) {
         if (!(c->forgotten & UINT64_C(1) << host % 64))
             check_violation(c->w->check, host, now_us, "drops its registry for a minority");
         c->forgetting = host == c->forgetting ? NO_HOST : c->forgetting;
-        churn_check_lost_data(c->check, host);
-        churn_clients_lost_data(c->clients, host);
+        churn_check_on_data_lost(c->check, host);
+        churn_clients_on_data_lost(c->clients, host);
     }
     churn_check_step(c->check, host, effects, now_us);
-    churn_clients_step(c->clients, host, effects, now_us);
+    churn_clients_on_step(c->clients, host, effects, now_us);
 }
 
 /* ---- healing and final checks ---- */
@@ -413,14 +414,15 @@ void churn_heal(struct churn *c, kith_time now_us)
 
 bool churn_has_recovered(const struct churn *c, struct buf *why)
 {
-    if (c->leaving || !churn_check_all_vote(c->check)) {
+    if (c->leaving || !churn_check_all_are_voters(c->check)) {
         buf_str(why, "not every host is a voter");
         return false;
     }
-    return churn_clients_succeeded(c->clients, why) && churn_check_runs_accounted(c->check, why);
+    return churn_clients_have_recovered(c->clients, why) &&
+           churn_check_runs_accounted(c->check, why);
 }
 
-void churn_final(struct churn *c, kith_time now_us)
+void churn_run_final_checks(struct churn *c, kith_time now_us)
 {
-    churn_clients_final(c->clients, now_us);
+    churn_clients_check_final(c->clients, now_us);
 }

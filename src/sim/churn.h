@@ -26,18 +26,18 @@ struct churn;
 struct churn *churn_new(struct site_world *w, struct plan *plan, bool moves);
 void churn_free(struct churn *c); /* accepts NULL */
 
-/* Returns false for any other kind of fault, which is left to plan_begin(). */
-bool churn_begin(struct churn *c, const struct plan_fault *f, kith_time now_us);
+/* Returns false for any other kind of fault, which is left to plan_begin_fault(). */
+bool churn_begin_fault(struct churn *c, const struct plan_fault *f, kith_time now_us);
 /* Handles a SIM_CHURN or SIM_CLIENT item of the event queue. */
-void churn_item(struct churn *c, const struct sim_item *item);
-void churn_reply(struct churn *c, uint64_t route, struct bytes frame, kith_time now_us);
+void churn_on_item(struct churn *c, const struct sim_item *item);
+void churn_on_reply(struct churn *c, uint64_t route, struct bytes frame, kith_time now_us);
 /* After each step of a host, before its effects are executed. */
-void churn_step(struct churn *c, uint32_t host, const struct effects *effects, kith_time now_us);
+void churn_on_step(struct churn *c, uint32_t host, const struct effects *effects, kith_time now_us);
 
 void churn_heal(struct churn *c, kith_time now_us);
 /* Returns whether the cluster has recovered. If not, appends the reason to *why. */
 bool churn_has_recovered(const struct churn *c, struct buf *why);
 /* Runs the final checks. Call after convergence. */
-void churn_final(struct churn *c, kith_time now_us);
+void churn_run_final_checks(struct churn *c, kith_time now_us);
 
 #endif

@@ -34,11 +34,11 @@ struct run {
 };
 
 struct host_view {
-    uint64_t set;    /* version of the host's voter set; 0 if it has none */
-    uint32_t voters; /* size of that set */
-    bool lost_data;  /* lost its data, and the set may still list its old entry */
-    uint32_t daemon; /* the site_run() that `events` refers to */
-    uint64_t events; /* position in its journal */
+    uint64_t set_version; /* version of the host's voter set; 0 if it has none */
+    uint32_t voters;      /* size of that set */
+    bool lost_data;       /* lost its data, and the set may still list its old entry */
+    uint32_t daemon_run;  /* the site_generation() that `events` refers to */
+    uint64_t events;      /* position in its journal */
 };
 
 struct churn_check {
@@ -67,7 +67,7 @@ void churn_check_free(struct churn_check *c)
 
 /* ---- majorities ---- */
 
-static struct proposal *proposal_of(struct churn_check *c, struct bytes record)
+static struct proposal *find_or_add_proposal(struct churn_check *c, struct bytes record)
 {
     struct proposal key = {.hash = hash64(record)}, *p = TREE_FIND(proposals, &c->proposals, &key);
 
@@ -83,13 +83,13 @@ static struct proposal *proposal_of(struct churn_check *c, struct bytes record)
 static void note_accepted(struct churn_check *c, uint32_t host, struct bytes value,
                           struct arena *mem)
 {
-    struct held_row held;
+    struct held_row accepted;
     struct wire_error err;
 
-    if (held_row_decode(&held, value, mem, &err) != 0)
+    if (held_row_decode(&accepted, value, mem, &err) != 0)
         return;
-    for (uint32_t i = 0; i < held.records_n; i++)
-        proposal_of(c, held.records[i])->accepted |= 1u << host;
+    for (uint32_t i = 0; i < accepted.records_n; i++)
+        find_or_add_proposal(c, accepted.records[i])->accepted |= 1u << host;
 }
 
 static uint32_t count_bits(uint32_t bits)
@@ -143,7 +143,7 @@ static bool needs_majority(const struct record *r)
 static void check_decided(struct churn_check *c, uint32_t host, uint32_t voters,
                           const struct record *r, struct bytes record, kith_time now_us)
 {
-    struct proposal *p = proposal_of(c, record);
+    struct proposal *p = find_or_add_proposal(c, record);
     uint32_t accepted = count_bits(p->accepted | 1u << host);
 
     if (p->decided)
@@ -168,14 +168,14 @@ static uint32_t update_voter_view(struct churn_check *c, uint32_t host, struct a
 
     if (state_get_into(peer_state(site_peer(c->w->sites[host])), TABLE_ID_VOTERS,
                        bytes_str(VOTERS_KEY), &row) &&
-        row.version.major != h->set && voters_row_decode(&set, row.value, mem, &err) == 0) {
-        h->set = row.version.major;
+        row.version.major != h->set_version && voters_row_decode(&set, row.value, mem, &err) == 0) {
+        h->set_version = row.version.major;
         h->voters = set.voters_n;
     }
     return before < h->voters ? before : h->voters;
 }
 
-void churn_check_lost_data(struct churn_check *c, uint32_t host)
+void churn_check_on_data_lost(struct churn_check *c, uint32_t host)
 {
     c->hosts[host] = (struct host_view){.lost_data = true};
     for (struct run *run = c->runs; run; run = run->next) /* only that host knew the outcome */
@@ -191,10 +191,11 @@ static bool is_listed(const struct churn_check *c, uint32_t host)
     return false;
 }
 
-bool churn_check_all_vote(const struct churn_check *c)
+bool churn_check_all_are_voters(const struct churn_check *c)
 {
     for (uint32_t i = 0; i < c->w->sites_n; i++) {
-        if (c->hosts[i].set != c->newest_version || c->hosts[i].lost_data || !is_listed(c, i))
+        if (c->hosts[i].set_version != c->newest_version || c->hosts[i].lost_data ||
+            !is_listed(c, i))
             return false;
     }
     return c->newest.voters_n == c->w->sites_n;
@@ -211,7 +212,7 @@ static struct run *find_run(const struct churn_check *c, const struct ulid *id)
     return run;
 }
 
-static struct run *run_of(struct churn_check *c, const struct ulid *id)
+static struct run *find_or_add_run(struct churn_check *c, const struct ulid *id)
 {
     struct run *run = find_run(c, id);
 
@@ -235,12 +236,12 @@ static void note_runs(struct churn_check *c, uint32_t host, const struct record 
         return;
     if (r->table == TABLE_ID_JOB && job_row_decode(&granted, r->value, mem, &err) == 0) {
         for (uint32_t i = 0; i < granted.runs_n; i++)
-            run_of(c, &granted.runs[i].id)->granted = true;
+            find_or_add_run(c, &granted.runs[i].id)->granted = true;
     }
     if (r->table == TABLE_ID_INSTANCE && instance_row_decode(&instance, r->value, mem, &err) == 0 &&
         instance.run_ms) {
         memcpy(id.b, r->key.data + sizeof(id.b), sizeof(id.b));
-        struct run *run = run_of(c, &id);
+        struct run *run = find_or_add_run(c, &id);
 
         run->reported = run->reported || instance.ended_ms;
         run->hosts |= (uint32_t)ulid_equal(&r->origin, site_node(c->w->sites[host])) << host;
@@ -252,9 +253,9 @@ static void note_events(struct churn_check *c, uint32_t host, struct arena *mem)
     struct host_view *h = &c->hosts[host];
     struct events all;
 
-    if (h->daemon != site_run(c->w->sites[host]))
+    if (h->daemon_run != site_generation(c->w->sites[host]))
         h->events = 0;
-    h->daemon = site_run(c->w->sites[host]);
+    h->daemon_run = site_generation(c->w->sites[host]);
     journal_read(peer_journal(site_peer(c->w->sites[host])), h->events, JOURNAL_MAX, &all, mem);
     h->events += all.events_n;
     for (uint32_t i = 0; i < all.events_n; i++) {
@@ -270,20 +271,20 @@ static void note_events(struct churn_check *c, uint32_t host, struct arena *mem)
 static void check_start(struct churn_check *c, uint32_t host, const struct effect_start *e,
                         kith_time now_us)
 {
-    bool service =
+    bool is_service =
         bytes_equal_str(e->service, CHURN_SERVICE) || bytes_equal_str(e->service, CHURN_STATE);
     struct buf slot = {0};
 
-    sim_procs_name(&slot, e);
-    for (uint32_t i = 0; (service || bytes_equal_str(e->service, CHURN_JOB)) && i < c->w->sites_n;
-         i++) {
+    sim_procs_print_slot(&slot, e);
+    for (uint32_t i = 0;
+         (is_service || bytes_equal_str(e->service, CHURN_JOB)) && i < c->w->sites_n; i++) {
         if (sim_procs_find_live(site_procs(c->w->sites[i]), buf_cstr(&slot), now_us))
             check_violation(c->w->check, host, now_us,
                             "two holders: %s starts while it runs on host %u", buf_cstr(&slot),
                             i + 1);
     }
-    if (!service) {
-        struct run *run = run_of(c, &e->instance);
+    if (!is_service) {
+        struct run *run = find_or_add_run(c, &e->instance);
 
         if (run->started)
             check_violation(c->w->check, host, now_us, "run %s of %s starts twice",

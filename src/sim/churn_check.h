@@ -23,10 +23,10 @@ void churn_check_free(struct churn_check *c);
 
 void churn_check_step(struct churn_check *c, uint32_t host, const struct effects *effects,
                       kith_time now_us);
-void churn_check_lost_data(struct churn_check *c, uint32_t host);
+void churn_check_on_data_lost(struct churn_check *c, uint32_t host);
 
 /* Returns whether all hosts have the newest voter set, and it lists exactly their current identities. */
-bool churn_check_all_vote(const struct churn_check *c);
+bool churn_check_all_are_voters(const struct churn_check *c);
 /* Returns whether every run is accounted for. If not, *why names one. */
 bool churn_check_runs_accounted(const struct churn_check *c, struct buf *why);
 

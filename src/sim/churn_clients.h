@@ -22,19 +22,19 @@ void churn_clients_free(struct churn_clients *all);
 
 /* Handles SIM_CLIENT: runs the next action of the host's client. */
 void churn_clients_act(struct churn_clients *all, uint32_t host, kith_time now_us);
-void churn_clients_reply(struct churn_clients *all, uint64_t route, struct bytes frame,
-                         kith_time now_us);
+void churn_clients_on_reply(struct churn_clients *all, uint64_t route, struct bytes frame,
+                            kith_time now_us);
 /* Sends a request whose response is ignored. It is dropped if the host's daemon is not working. */
-void churn_clients_command(struct churn_clients *all, uint32_t host, enum wire_kind kind,
-                           const void *request, kith_time now_us);
+void churn_clients_send(struct churn_clients *all, uint32_t host, enum wire_kind kind,
+                        const void *request, kith_time now_us);
 
-void churn_clients_step(struct churn_clients *all, uint32_t host, const struct effects *effects,
-                        kith_time now_us);
-void churn_clients_lost_data(struct churn_clients *all, uint32_t host);
+void churn_clients_on_step(struct churn_clients *all, uint32_t host, const struct effects *effects,
+                           kith_time now_us);
+void churn_clients_on_data_lost(struct churn_clients *all, uint32_t host);
 
 /* From now on, each client increments the counter once more and then stops. */
 void churn_clients_heal(struct churn_clients *all);
-bool churn_clients_succeeded(const struct churn_clients *all, struct buf *why);
-void churn_clients_final(struct churn_clients *all, kith_time now_us);
+bool churn_clients_have_recovered(const struct churn_clients *all, struct buf *why);
+void churn_clients_check_final(struct churn_clients *all, kith_time now_us);
 
 #endif

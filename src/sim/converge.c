@@ -42,8 +42,8 @@ static bool services_are_up(struct site_world *w, struct buf *why)
     const struct peer *peer = site_peer(w->sites[0]);
     struct arena mem = {0};
     struct sim_view_service *list;
-    size_t n = sim_view_services(peer_state(peer), peer_members(peer), &list, &mem), processes = 0,
-           wanted = 0;
+    size_t n = sim_view_list_services(peer_state(peer), peer_members(peer), &list, &mem),
+           processes = 0, wanted = 0;
     bool ok = true;
     for (size_t i = 0; i < n && ok; i++) {
         const struct sim_view_service *s = &list[i];
@@ -59,7 +59,7 @@ static bool services_are_up(struct site_world *w, struct buf *why)
                        s->live, s->count);
     }
     for (uint32_t i = 0; i < w->sites_n; i++)
-        processes += sim_procs_running(site_procs(w->sites[i]));
+        processes += sim_procs_count_running(site_procs(w->sites[i]));
     if (ok && processes != wanted) {
         buf_printf(why, "%zu processes run, the registry knows of %zu", processes, wanted);
         ok = false;

@@ -7,10 +7,10 @@
 #include <string.h>
 
 /* A key and value, shared by any number of disks. */
-struct stored {
+struct shared_write {
     struct store_write write; /* must be first; its key and value follow this struct */
-    TREE_ENTRY(stored) by_content;
-    uint32_t disks;
+    TREE_ENTRY(shared_write) by_content;
+    uint32_t refs;
 };
 
 static int key_compare(const struct store_write *a, const struct store_write *b)
@@ -20,12 +20,12 @@ static int key_compare(const struct store_write *a, const struct store_write *b)
     return bytes_compare(a->key, b->key);
 }
 
-static int stored_compare(const struct stored *a, const struct stored *b)
+static int stored_compare(const struct shared_write *a, const struct shared_write *b)
 {
     int order = key_compare(&a->write, &b->write);
     return order ? order : bytes_compare(a->write.value, b->write.value);
 }
-TREE_DEFINE(stored_tree, stored, by_content, stored_compare)
+TREE_DEFINE(stored_tree, shared_write, by_content, stored_compare)
 
 struct disk_pool {
     struct stored_tree tree;
@@ -84,8 +84,8 @@ static struct bytes copy_to(uint8_t *at, struct bytes b)
 
 static const struct store_write *pool_acquire(struct disk_pool *pool, const struct store_write *w)
 {
-    struct stored wanted = {.write = *w};
-    struct stored *s = TREE_FIND(stored_tree, &pool->tree, &wanted);
+    struct shared_write wanted = {.write = *w};
+    struct shared_write *s = TREE_FIND(stored_tree, &pool->tree, &wanted);
     if (!s) {
         s = mem_alloc(sizeof(*s) + w->key.len + w->value.len);
         uint8_t *bytes = (uint8_t *)(s + 1);
@@ -94,14 +94,14 @@ static const struct store_write *pool_acquire(struct disk_pool *pool, const stru
                                         .value = copy_to(bytes + w->key.len, w->value)};
         TREE_INSERT(stored_tree, &pool->tree, s);
     }
-    s->disks++;
+    s->refs++;
     return &s->write;
 }
 
 static void pool_release(struct disk_pool *pool, const struct store_write *w)
 {
-    struct stored *s = (struct stored *)(uintptr_t)w;
-    if (--s->disks > 0)
+    struct shared_write *s = (struct shared_write *)(uintptr_t)w;
+    if (--s->refs > 0)
         return;
     TREE_REMOVE(stored_tree, &pool->tree, s);
     mem_free(s);
@@ -204,7 +204,7 @@ void disk_store(struct disk *d, const struct effect_store *batch, uint32_t run, 
     sim_queue_add(d->queue, &item);
 }
 
-static void write_one(struct disk *d, const struct store_write *w)
+static void apply_write(struct disk *d, const struct store_write *w)
 {
     struct entry key = {.write = w};
     struct entry *e = TREE_FIND(entry_tree, &d->tree, &key);
@@ -226,12 +226,12 @@ static void write_one(struct disk *d, const struct store_write *w)
     d->locals += w->local;
 }
 
-static uint64_t apply_first(struct disk *d)
+static uint64_t apply_oldest_batch(struct disk *d)
 {
     struct batch *b = d->first;
     const struct effect_store *batch = &b->copy.items[0].store;
     for (uint32_t i = 0; i < batch->writes_n; i++)
-        write_one(d, &batch->writes[i]);
+        apply_write(d, &batch->writes[i]);
     uint64_t token = batch->token;
     d->first = b->next;
     if (!d->first)
@@ -240,7 +240,7 @@ static uint64_t apply_first(struct disk *d)
     return token;
 }
 
-enum event_kind disk_done(struct disk *d, uint64_t *ret_token)
+enum event_kind disk_complete_batch(struct disk *d, uint64_t *ret_token)
 {
     if (!d->first) {
         *ret_token = 0;
@@ -252,11 +252,11 @@ enum event_kind disk_done(struct disk *d, uint64_t *ret_token)
         drop_batches(d);
         return EVENT_STORE_FAILED;
     }
-    *ret_token = d->durable = apply_first(d);
+    *ret_token = d->durable = apply_oldest_batch(d);
     return EVENT_STORED;
 }
 
-uint64_t disk_durable(const struct disk *d)
+uint64_t disk_durable_token(const struct disk *d)
 {
     return d->durable;
 }
@@ -265,7 +265,7 @@ uint64_t disk_crash(struct disk *d, bool power_lost)
 {
     uint64_t kept = d->durable;
     while (d->first && !d->full && (!power_lost || rng_below(d->rng, 2) == 0))
-        kept = apply_first(d);
+        kept = apply_oldest_batch(d);
     if (d->first)
         d->counts->n[FAULT_LOST_WRITES]++;
     drop_batches(d);
@@ -286,7 +286,7 @@ bool disk_has(const struct disk *d, struct bytes storage_key)
     return durable_value(d, storage_key).len > 0;
 }
 
-struct bytes disk_last(const struct disk *d, struct bytes storage_key)
+struct bytes disk_get_latest(const struct disk *d, struct bytes storage_key)
 {
     struct bytes last = durable_value(d, storage_key);
     for (const struct batch *b = d->first; b; b = b->next) {

@@ -36,8 +36,8 @@ void disk_set_faults(struct disk *d, bool slow, bool full);
 void disk_store(struct disk *d, const struct effect_store *batch, uint32_t run, kith_time now_us);
 /* Handles SIM_DISK: completes the oldest batch and sets its token. Returns EVENT_STORED, or EVENT_STORE_FAILED after
  * dropping all queued batches. Returns EVENT_TIME if none was queued. */
-enum event_kind disk_done(struct disk *d, uint64_t *ret_token);
-uint64_t disk_durable(const struct disk *d); /* token of this run's newest durable batch */
+enum event_kind disk_complete_batch(struct disk *d, uint64_t *ret_token);
+uint64_t disk_durable_token(const struct disk *d); /* token of this run's newest durable batch */
 
 /* Call when the daemon dies. With `power_lost`, only a random prefix of the queued batches survives. Otherwise all
  * are written, unless the disk is full. Tokens restart in the next run. Returns the token of the newest durable
@@ -47,7 +47,7 @@ uint64_t disk_crash(struct disk *d, bool power_lost);
 bool disk_has(const struct disk *d, struct bytes storage_key); /* ignores queued batches */
 /* Returns the key's latest record, durable or queued; empty if there is none. Borrowed until the next batch
  * completes. */
-struct bytes disk_last(const struct disk *d, struct bytes storage_key);
+struct bytes disk_get_latest(const struct disk *d, struct bytes storage_key);
 
 /* Loads the records that a daemon reads at start. The lists are in `mem`, and the values are borrowed until the next
  * batch completes. */

@@ -6,7 +6,7 @@
 
 #define HANGUP 1 /* SIGHUP requests a reload, not a stop */
 
-static uint32_t host_of(const struct site_world *w, const struct ulid *node)
+static uint32_t find_host_index(const struct site_world *w, const struct ulid *node)
 {
     uint32_t i = 0;
 
@@ -21,16 +21,17 @@ static bool is_successor(const struct site_world *w, uint32_t host,
                          const struct sim_view_stop *stop, const struct sim_view_sibling *other,
                          kith_time now_us)
 {
-    uint32_t at = host_of(w, &other->node);
+    uint32_t other_host = find_host_index(w, &other->node);
     bool net_changed = now_us < net_changed_us(w->net) + DISTURB_GRACE;
 
-    return other->same_slot && at < w->sites_n && (net_changed || site_can_reach(w, host, at)) &&
+    return other->same_slot && other_host < w->sites_n &&
+           (net_changed || site_can_reach(w, host, other_host)) &&
            (other->started_ms <= stop->started_ms || other->restarted) &&
-           sim_procs_was_healthy(site_procs(w->sites[at]), &other->instance, now_us - DISTURB_GRACE,
-                                 now_us);
+           sim_procs_was_healthy(site_procs(w->sites[other_host]), &other->instance,
+                                 now_us - DISTURB_GRACE, now_us);
 }
 
-static bool all_live(const struct members *members)
+static bool are_all_alive(const struct members *members)
 {
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         if (m->state != MEMBER_STATE_ALIVE)
@@ -48,7 +49,7 @@ static void check_update_stop(struct site_world *w, uint32_t host, const struct 
 
     for (size_t i = 0; i < stop->others_n; i++)
         healthy += stop->others[i].healthy;
-    if (healthy < before && all_live(peer_members(site_peer(w->sites[host]))))
+    if (healthy < before && are_all_alive(peer_members(site_peer(w->sites[host]))))
         check_violation(w->check, host, now_us,
                         "%s slot %u is ended for a new version, though %u are healthy of %u before",
                         stop->service, stop->slot, healthy, before);
@@ -73,7 +74,7 @@ void disturb_check(struct site_world *w, uint32_t host, const struct effect_sign
     }
     if (sim_procs_lease_expires(site_procs(w->sites[host]), &signal->instance,
                                 now_us + DISTURB_GRACE)) {
-        sim_leases_lapsed(w, host, &signal->instance, now_us);
+        sim_leases_on_expiry(w, host, &signal->instance, now_us);
         stop.expected = true;
     }
     if (stop.for_update)

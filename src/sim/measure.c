@@ -45,17 +45,17 @@ void measure_free(struct measure *m)
         mem_free(d);
     }
     while (m->writes) {
-        struct write *w = m->writes;
+        struct tracked_write *w = m->writes;
         m->writes = w->next;
         mem_free((void *)(uintptr_t)w->key.data);
         mem_free((void *)(uintptr_t)w->record.data);
         mem_free(w->copies);
         mem_free(w);
     }
-    while (m->marks) {
-        struct mark *k = m->marks;
-        m->marks = k->next;
-        mem_free(k);
+    while (m->view_timers) {
+        struct view_timer *timer = m->view_timers;
+        m->view_timers = timer->next;
+        mem_free(timer);
     }
     for (uint32_t i = 0; i < m->hosts_n; i++)
         host_deinit(&m->hosts[i]);
@@ -67,7 +67,7 @@ void measure_free(struct measure *m)
     mem_free(m);
 }
 
-void measure_host(struct measure *m, uint32_t host, const struct ulid *node)
+void measure_set_node(struct measure *m, uint32_t host, const struct ulid *node)
 {
     struct measured_host *h = &m->hosts[host];
     if (!ulid_is_zero(&h->node)) /* the host is being replaced */
@@ -119,20 +119,21 @@ static bool all_restarted(const struct measure *m)
 }
 
 /* Stops the running view timers if the cluster has one view. */
-static void complete_marks(struct measure *m, kith_time now_us)
+static void stop_view_timers(struct measure *m, kith_time now_us)
 {
     bool waits = false;
-    for (const struct mark *k = m->marks; m->wrong_views == 0 && k; k = k->next)
-        waits = waits || k->after_us < 0;
+    for (const struct view_timer *timer = m->view_timers; m->wrong_views == 0 && timer;
+         timer = timer->next)
+        waits = waits || timer->elapsed_us < 0;
     if (!waits || !all_restarted(m))
         return;
-    for (struct mark *k = m->marks; k; k = k->next) {
-        if (k->after_us < 0 && now_us >= k->at_us)
-            k->after_us = now_us - k->at_us;
+    for (struct view_timer *timer = m->view_timers; timer; timer = timer->next) {
+        if (timer->elapsed_us < 0 && now_us >= timer->at_us)
+            timer->elapsed_us = now_us - timer->at_us;
     }
 }
 
-static void count_wrong(struct measure *m, uint32_t observer, bool before, bool now)
+static void update_wrong_views(struct measure *m, uint32_t observer, bool before, bool now)
 {
     m->hosts[observer].wrong_views += (uint32_t)now - (uint32_t)before;
     m->wrong_views += (uint64_t)now - (uint64_t)before;
@@ -143,7 +144,7 @@ static void set_view(struct measure *m, uint32_t observer, uint32_t subject, uin
 {
     bool before = !is_view_correct(m, observer, subject);
     *view_of(m, observer, subject) = incarnation;
-    count_wrong(m, observer, before, !is_view_correct(m, observer, subject));
+    update_wrong_views(m, observer, before, !is_view_correct(m, observer, subject));
 }
 
 /* Updates a host's real state and incarnation, and recounts which observers have a wrong view of it. */
@@ -158,7 +159,7 @@ static void set_subject(struct measure *m, struct measured_host *s, bool runs, u
         bool before = !is_view_correct(m, i, s->index);
         s->running = runs;
         s->incarnation = incarnation;
-        count_wrong(m, i, before, !is_view_correct(m, i, s->index));
+        update_wrong_views(m, i, before, !is_view_correct(m, i, s->index));
     }
     s->running = runs;
     s->incarnation = incarnation;
@@ -196,7 +197,8 @@ void measure_set_running(struct measure *m, uint32_t host, bool runs, kith_time 
     m->wrong_views += h->wrong_views;
 }
 
-void measure_view(struct measure *m, uint32_t host, const struct members *members, kith_time now_us)
+void measure_record_view(struct measure *m, uint32_t host, const struct members *members,
+                         kith_time now_us)
 {
     for (uint32_t i = 0; i < m->hosts_n; i++) {
         const struct member *other = members_get(members, &m->hosts[i].node);
@@ -207,7 +209,7 @@ void measure_view(struct measure *m, uint32_t host, const struct members *member
             set_subject(m, &m->hosts[i], m->hosts[i].running,
                         clamp_incarnation(other->incarnation));
     }
-    complete_marks(m, now_us);
+    stop_view_timers(m, now_us);
 }
 
 void measure_expect_restart(struct measure *m, uint32_t host, kith_time now_us)
@@ -223,12 +225,13 @@ void measure_set_paused(struct measure *m, uint32_t host, bool paused, kith_time
     h->paused = paused;
 }
 
-void measure_mark(struct measure *m, const char *what, kith_time now_us)
+void measure_start_view_timer(struct measure *m, const char *what, kith_time now_us)
 {
-    struct mark *k = mem_alloc(sizeof(*k));
-    *k = (struct mark){.next = m->marks, .what = what, .at_us = now_us, .after_us = -1};
-    m->marks = k;
-    complete_marks(m, now_us);
+    struct view_timer *timer = mem_alloc(sizeof(*timer));
+    *timer = (struct view_timer){
+        .next = m->view_timers, .what = what, .at_us = now_us, .elapsed_us = -1};
+    m->view_timers = timer;
+    stop_view_timers(m, now_us);
 }
 
 /* ---- deaths and verdicts ---- */
@@ -239,7 +242,7 @@ static bool is_impaired(const struct measure *m, uint32_t host)
     return h->rx_blocked || h->tx_blocked || h->loss_ppm >= MEASURE_LOSSY_PPM;
 }
 
-static struct verdict *verdict_of(struct measured_host *subject, uint64_t incarnation)
+static struct verdict *find_verdict(struct measured_host *subject, uint64_t incarnation)
 {
     struct verdict *v = subject->verdicts;
     while (v && v->incarnation != incarnation)
@@ -261,19 +264,19 @@ static struct verdict *add_verdict(struct measure *m, uint32_t writer,
                   (is_impaired(m, writer) || !net_is_partitioned(m->net, writer, subject->index));
     subject->verdicts = v;
     m->verdicts++;
-    m->late_n += v->is_false && (resumed < 0 || resumed >= KITH_SEC);
+    m->false_late_n += v->is_false && (resumed < 0 || resumed >= KITH_SEC);
     m->false_n += v->is_false;
     return v;
 }
 
-void measure_partition(struct measure *m, kith_time now_us)
+void measure_on_partition(struct measure *m, kith_time now_us)
 {
     m->partitioned = true;
     m->partition_us = now_us;
     m->split_us = 0;
 }
 
-void measure_heal(struct measure *m)
+void measure_on_heal(struct measure *m)
 {
     for (uint32_t i = 0; m->partitioned && i < m->hosts_n; i++) {
         for (uint32_t k = 0; k < m->hosts_n; k++) {
@@ -297,12 +300,12 @@ static void record_declared_dead(struct measure *m, uint32_t observer,
         m->split_us = now_us - m->partition_us;
     if (subject->death && !subject->death->known[observer])
         subject->death->known[observer] = elapsed_plus_one(subject->death->at_us, now_us);
-    struct verdict *v = verdict_of(subject, incarnation);
+    struct verdict *v = find_verdict(subject, incarnation);
     if (!v) {
         add_verdict(m, observer, subject, incarnation, now_us);
     } else if (v->is_false && observer != v->about.writer && !is_impaired(m, observer)) {
         v->about.holders++;
-        m->false_held++;
+        m->false_accepted++;
     }
 }
 
@@ -340,20 +343,20 @@ static void observe_member_row(struct measure *m, uint32_t host, const struct st
         record_declared_dead(m, host, subject, incarnation_of(w->value), now_us);
 }
 
-void measure_member_state(struct measure *m, uint32_t host, uint32_t subject, bool alive,
-                          uint64_t incarnation, kith_time now_us)
+void measure_on_member_state(struct measure *m, uint32_t host, uint32_t subject, bool alive,
+                             uint64_t incarnation, kith_time now_us)
 {
     if (alive == considers_alive(m, host, subject))
         return;
     set_view(m, host, subject, alive ? clamp_incarnation(incarnation) : 0);
     if (!alive)
         record_declared_dead(m, host, &m->hosts[subject], incarnation, now_us);
-    complete_marks(m, now_us);
+    stop_view_timers(m, now_us);
 }
 
 /* ---- placements ---- */
 
-void measure_applied(struct measure *m, kith_time now_us)
+void measure_on_apply(struct measure *m, kith_time now_us)
 {
     if (!m->placed) {
         m->placed = spread_new(m->hosts_n);
@@ -376,7 +379,7 @@ static void observe_instance_row(struct measure *m, uint32_t host, struct bytes 
         row.state == INSTANCE_STATE_RUNNING) {
         buf_append(&slot, row.service.b, sizeof(row.service.b));
         buf_append(&slot, row.slot.data, row.slot.len);
-        spread_write(m->healthy, host, buf_bytes(&slot), token);
+        spread_on_write(m->healthy, host, buf_bytes(&slot), token);
     }
     buf_deinit(&slot);
     arena_deinit(&mem);
@@ -391,25 +394,26 @@ static void observe_slots(struct measure *m, uint32_t host, const struct effect_
         if (w->local)
             continue;
         if (w->key.data[0] == TABLE_ID_PLACEMENT)
-            spread_write(m->placed, host, w->key, batch->token);
+            spread_on_write(m->placed, host, w->key, batch->token);
         else if (w->key.data[0] == TABLE_ID_INSTANCE)
             observe_instance_row(m, host, w->value, batch->token);
     }
 }
 
-void measure_stored(struct measure *m, uint32_t host, uint64_t token, kith_time now_us)
+void measure_on_stored(struct measure *m, uint32_t host, uint64_t token, kith_time now_us)
 {
     if (!m->placed)
         return;
-    spread_stored(m->placed, host, token, now_us);
-    spread_stored(m->healthy, host, token, now_us);
+    spread_on_stored(m->placed, host, token, now_us);
+    spread_on_stored(m->healthy, host, token, now_us);
 }
 
 /* ---- changes ---- */
 
-void measure_write(struct measure *m, uint32_t host, struct bytes storage_key, kith_time now_us)
+void measure_track_write(struct measure *m, uint32_t host, struct bytes storage_key,
+                         kith_time now_us)
 {
-    struct write *w = mem_alloc(sizeof(*w) + m->hosts_n * sizeof(w->arrived[0]));
+    struct tracked_write *w = mem_alloc(sizeof(*w) + m->hosts_n * sizeof(w->arrived[0]));
     w->host = host;
     w->at_us = now_us;
     w->key = bytes_of(mem_copy(storage_key.data, storage_key.len), storage_key.len);
@@ -421,7 +425,7 @@ void measure_write(struct measure *m, uint32_t host, struct bytes storage_key, k
 static void observe_tracked_write(struct measure *m, uint32_t host,
                                   const struct store_write *stored, kith_time now_us)
 {
-    for (struct write *w = m->writes; w; w = w->next) {
+    for (struct tracked_write *w = m->writes; w; w = w->next) {
         if (w->arrived[host] || !bytes_equal(w->key, stored->key))
             continue;
         w->arrived[host] = elapsed_plus_one(w->at_us, now_us);
@@ -431,8 +435,8 @@ static void observe_tracked_write(struct measure *m, uint32_t host,
     }
 }
 
-void measure_step(struct measure *m, uint32_t host, const struct effects *effects,
-                  const struct members *members, kith_time now_us)
+void measure_on_step(struct measure *m, uint32_t host, const struct effects *effects,
+                     const struct members *members, kith_time now_us)
 {
     for (size_t i = 0; i < effects->count; i++) {
         const struct effect *e = &effects->items[i];
@@ -449,7 +453,7 @@ void measure_step(struct measure *m, uint32_t host, const struct effects *effect
         }
     }
     if (m->wrong_views == 0)
-        complete_marks(m, now_us);
+        stop_view_timers(m, now_us);
 }
 
 static bool contains_bytes(struct bytes all, struct bytes part)
@@ -467,9 +471,9 @@ static bool contains_bytes(struct bytes all, struct bytes part)
     return false;
 }
 
-void measure_received(struct measure *m, uint32_t host, struct bytes frame, kith_time now_us)
+void measure_on_receive(struct measure *m, uint32_t host, struct bytes frame, kith_time now_us)
 {
-    for (struct write *w = m->writes; w; w = w->next) {
+    for (struct tracked_write *w = m->writes; w; w = w->next) {
         if (w->record.len > 0 && now_us - w->at_us < MEASURE_COPIES_FOR &&
             contains_bytes(frame, w->record))
             w->copies[host]++;
@@ -511,22 +515,22 @@ static void observe_failure_report(struct measure *m, struct bytes frame, kith_t
         subject->death->suspected = elapsed_plus_one(subject->death->at_us, now_us);
 }
 
-static void note_connections(struct measured_host *h)
+static void record_peak_connections(struct measured_host *h)
 {
     h->connections_max = h->connections;
     memcpy(h->open_max, h->open, sizeof(h->open));
 }
 
 /* Starts counting. Connections that were closed earlier do not count towards the maximum. */
-static void begin_count(struct measure *m)
+static void start_counting(struct measure *m)
 {
     m->counting = true;
     for (uint32_t i = 0; i < m->hosts_n; i++)
-        note_connections(&m->hosts[i]);
+        record_peak_connections(&m->hosts[i]);
 }
 
-void measure_sent(struct measure *m, uint32_t from, uint32_t to, struct bytes frame,
-                  kith_time now_us)
+void measure_on_send(struct measure *m, uint32_t from, uint32_t to, struct bytes frame,
+                     kith_time now_us)
 {
     struct measured_host *h = &m->hosts[from];
     unsigned lane = 0, kind = 0;
@@ -534,7 +538,7 @@ void measure_sent(struct measure *m, uint32_t from, uint32_t to, struct bytes fr
     if (now_us < m->from_us)
         return;
     if (!m->counting)
-        begin_count(m);
+        start_counting(m);
     if (!skim_envelope(frame, &lane, &kind))
         lane = kind = 0;
     if (kind == WIRE_MISS && m->deaths)
@@ -552,10 +556,11 @@ static void count_connection(struct measured_host *h, enum net_role role, bool i
     h->connections += up ? 1 : (uint32_t)-1;
     h->open[role][incoming] = (uint16_t)(h->open[role][incoming] + (up ? 1 : -1));
     if (h->connections > h->connections_max)
-        note_connections(h);
+        record_peak_connections(h);
 }
 
-void measure_connection(struct measure *m, uint32_t from, uint32_t to, enum net_role role, bool up)
+void measure_on_connection(struct measure *m, uint32_t from, uint32_t to, enum net_role role,
+                           bool up)
 {
     count_connection(&m->hosts[from], role, /* incoming= */ false, up);
     count_connection(&m->hosts[to], role, /* incoming= */ true, up);
@@ -563,7 +568,7 @@ void measure_connection(struct measure *m, uint32_t from, uint32_t to, enum net_
 
 /* ---- load reports of the endpoints that are needed here ---- */
 
-static void count_age(struct ages *a, const struct load_value *v, kith_time own_us)
+static void count_age(struct age_histogram *a, const struct load_value *v, kith_time own_us)
 {
     kith_time tenths = (own_us - v->measured_us) / LOADS_TENTH;
     a->counts[tenths < MEASURE_AGES - 1 ? tenths : MEASURE_AGES - 1]++;
@@ -594,7 +599,7 @@ static void sample_endpoints(struct measure *m, const struct loads *loads,
             continue;
         memcpy(node.b, row->key.data, sizeof(node.b));
         memcpy(id.b, row->key.data + sizeof(node.b), sizeof(id.b));
-        if (loads_endpoint(loads, &node, &id, own_us, &v))
+        if (loads_get_endpoint(loads, &node, &id, own_us, &v))
             count_age(&m->needed_ages, &v, own_us);
         else
             m->needed_ages.missing++;
@@ -624,19 +629,19 @@ static void sample_dependencies(struct measure *m, const struct measured_host *h
 
 /* ---- load reports of hosts ---- */
 
-void measure_loads(struct measure *m, uint32_t host, const struct loads *loads,
-                   const struct state *state, kith_time now_us, kith_time own_us)
+void measure_sample_loads(struct measure *m, uint32_t host, const struct loads *loads,
+                          const struct state *state, kith_time now_us, kith_time own_us)
 {
     struct measured_host *h = &m->hosts[host];
-    if (now_us < m->from_us || now_us < h->loads_us)
+    if (now_us < m->from_us || now_us < h->next_sample_us)
         return;
-    h->loads_us = now_us + MEASURE_LOADS_EVERY;
+    h->next_sample_us = now_us + MEASURE_LOADS_EVERY;
     uint32_t stride = 1 + (m->hosts_n - 1) / MEASURE_LOADS_MAX;
     for (uint32_t i = host % stride; i < m->hosts_n; i += stride) {
         struct load_value v;
         if (i == host || !m->hosts[i].running || m->hosts[i].running_since_us > m->from_us)
             continue;
-        if (loads_host(loads, &m->hosts[i].node, own_us, &v))
+        if (loads_get_host(loads, &m->hosts[i].node, own_us, &v))
             count_age(&m->load_ages, &v, own_us);
         else
             m->load_ages.missing++;

@@ -57,38 +57,40 @@ struct measure;
 struct measure *measure_new(uint32_t hosts, const struct net *net, kith_time from_us);
 void measure_free(struct measure *m);
 
-void measure_host(struct measure *m, uint32_t host, const struct ulid *node);
-/* Records that a daemon starts or exits. After a start, call measure_view() with its members. */
+void measure_set_node(struct measure *m, uint32_t host, const struct ulid *node);
+/* Records that a daemon starts or exits. After a start, call measure_record_view() with its members. */
 void measure_set_running(struct measure *m, uint32_t host, bool runs, kith_time now_us);
-void measure_view(struct measure *m, uint32_t host, const struct members *members,
-                  kith_time now_us);
+void measure_record_view(struct measure *m, uint32_t host, const struct members *members,
+                         kith_time now_us);
 /* For state machines without a struct members: records a change in the host's view of `subject`. */
-void measure_member_state(struct measure *m, uint32_t host, uint32_t subject, bool alive,
-                          uint64_t incarnation, kith_time now_us);
+void measure_on_member_state(struct measure *m, uint32_t host, uint32_t subject, bool alive,
+                             uint64_t incarnation, kith_time now_us);
 void measure_set_paused(struct measure *m, uint32_t host, bool paused, kith_time now_us);
 /* Call when a partition begins, and just before all partitions are healed. */
-void measure_partition(struct measure *m, kith_time now_us);
-void measure_heal(struct measure *m);
+void measure_on_partition(struct measure *m, kith_time now_us);
+void measure_on_heal(struct measure *m);
 /* The host is about to be killed and restarted. Until then the cluster does not count as having one view. */
 void measure_expect_restart(struct measure *m, uint32_t host, kith_time now_us);
 /* Starts measuring the time until the cluster has one view. */
-void measure_mark(struct measure *m, const char *what, kith_time now_us);
+void measure_start_view_timer(struct measure *m, const char *what, kith_time now_us);
 /* Starts tracking a row that a client's request to this host will write. */
-void measure_write(struct measure *m, uint32_t host, struct bytes storage_key, kith_time now_us);
+void measure_track_write(struct measure *m, uint32_t host, struct bytes storage_key,
+                         kith_time now_us);
 
-void measure_step(struct measure *m, uint32_t host, const struct effects *effects,
-                  const struct members *members, kith_time now_us);
+void measure_on_step(struct measure *m, uint32_t host, const struct effects *effects,
+                     const struct members *members, kith_time now_us);
 /* Samples the age of the load reports that the host has. Does nothing before from_us, or within MEASURE_LOADS_EVERY
  * of the last sample. `own_us` is the time by the peer's own clock. */
-void measure_loads(struct measure *m, uint32_t host, const struct loads *loads,
-                   const struct state *state, kith_time now_us, kith_time own_us);
-void measure_applied(struct measure *m, kith_time now_us);
+void measure_sample_loads(struct measure *m, uint32_t host, const struct loads *loads,
+                          const struct state *state, kith_time now_us, kith_time own_us);
+void measure_on_apply(struct measure *m, kith_time now_us);
 /* The batches up to `token` are on the host's disk. */
-void measure_stored(struct measure *m, uint32_t host, uint64_t token, kith_time now_us);
-void measure_received(struct measure *m, uint32_t host, struct bytes frame, kith_time now_us);
-void measure_sent(struct measure *m, uint32_t from, uint32_t to, struct bytes frame,
-                  kith_time now_us);
-void measure_connection(struct measure *m, uint32_t from, uint32_t to, enum net_role role, bool up);
+void measure_on_stored(struct measure *m, uint32_t host, uint64_t token, kith_time now_us);
+void measure_on_receive(struct measure *m, uint32_t host, struct bytes frame, kith_time now_us);
+void measure_on_send(struct measure *m, uint32_t from, uint32_t to, struct bytes frame,
+                     kith_time now_us);
+void measure_on_connection(struct measure *m, uint32_t from, uint32_t to, enum net_role role,
+                           bool up);
 
 /* One line of the result. Values are in `unit`. */
 struct measure_row {
@@ -107,13 +109,13 @@ struct measure_false_verdict {
     kith_time resumed_us; /* time since the subject resumed; -1 if it never paused */
     uint32_t holders;     /* other hosts that accepted the verdict, excluding impaired ones */
 };
-#define MEASURE_FALSE_KEPT 32
+#define MEASURE_FALSE_VERDICTS_MAX 32
 
 struct measure_result {
     struct measure_row rows[128];
     size_t rows_n;
     struct measure_false_verdict
-        false_verdicts[MEASURE_FALSE_KEPT]; /* the first MEASURE_FALSE_KEPT */
+        false_verdicts[MEASURE_FALSE_VERDICTS_MAX]; /* the first MEASURE_FALSE_VERDICTS_MAX */
     size_t false_verdicts_n;
     char *names[128]; /* generated row names; owned */
     size_t names_n;

@@ -15,7 +15,7 @@
 
 /* Histogram buckets of a tenth of a second. The last one also holds all greater ages. */
 #define MEASURE_AGES 601
-struct ages {
+struct age_histogram {
     uint64_t counts[MEASURE_AGES];
     uint64_t missing;
 };
@@ -36,7 +36,7 @@ struct measured_host {
     uint64_t lane_bytes[MEASURE_LANES];
     uint64_t load_bytes;
     uint64_t kind_bytes[MEASURE_KINDS];
-    kith_time loads_us; /* time of its next load sample */
+    kith_time next_sample_us; /* time of its next load sample */
     uint64_t bytes, frames;
     struct death *death;      /* set while it is down */
     struct verdict *verdicts; /* against it, newest first */
@@ -61,8 +61,8 @@ struct verdict {
     struct measure_false_verdict about;
 };
 
-struct write {
-    struct write *next;
+struct tracked_write {
+    struct tracked_write *next;
     uint32_t host;
     kith_time at_us;
     struct bytes key, record; /* `record` is empty until it is written */
@@ -70,12 +70,12 @@ struct write {
     uint32_t arrived[]; /* per host: when it wrote the row, encoded as in struct death */
 };
 
-struct mark {
-    struct mark *next;
+struct view_timer {
+    struct view_timer *next;
     const char *what;
     kith_time at_us;
     /* Time until all hosts have the correct view of the members; -1 while pending. */
-    kith_time after_us;
+    kith_time elapsed_us;
 };
 
 struct measure {
@@ -89,20 +89,20 @@ struct measure {
     uint8_t *flaps;  /* [observer * hosts_n + subject] */
     uint64_t wrong_views; /* wrong views over all running hosts */
     struct death *deaths;
-    struct write *writes;
-    struct mark *marks;
+    struct tracked_write *writes;
+    struct view_timer *view_timers;
     bool partitioned;
     kith_time partition_us; /* start of the latest partition */
     kith_time split_us; /* time from then until the last host declared an unreachable host dead */
     /* At healing: partitioned pairs, and those still considered alive. */
     uint64_t split_pairs, split_unseen;
-    struct ages load_ages, needed_ages;
+    struct age_histogram load_ages, needed_ages;
     /* Counts of verdicts (declarations of death): all; the false ones; the false ones that were not within a second
      * of the subject resuming from a pause; and acceptances of false ones by other hosts. */
-    uint64_t verdicts, false_n, late_n, false_held;
+    uint64_t verdicts, false_n, false_late_n, false_accepted;
     kith_time applied_us;            /* time of the last apply; 0 if none */
     struct spread *placed, *healthy; /* of slots; NULL before the first apply */
-    struct measure_false_verdict first[MEASURE_FALSE_KEPT];
+    struct measure_false_verdict first[MEASURE_FALSE_VERDICTS_MAX];
     uint64_t kind_frames[MEASURE_KINDS];
 };
 

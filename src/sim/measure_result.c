@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 struct samples {
-    double *at;
+    double *values;
     size_t n, cap;
     uint64_t missing;
 };
@@ -16,9 +16,9 @@ static void add_sample(struct samples *s, double value)
 {
     if (s->n == s->cap) {
         s->cap = s->cap ? 2 * s->cap : 64;
-        s->at = mem_grow(s->at, s->cap, sizeof(*s->at));
+        s->values = mem_grow(s->values, s->cap, sizeof(*s->values));
     }
-    s->at[s->n++] = value;
+    s->values[s->n++] = value;
 }
 
 static int compare_doubles(const void *a, const void *b)
@@ -31,7 +31,7 @@ static int compare_doubles(const void *a, const void *b)
 static double sample_percentile(const struct samples *s, uint64_t per_mille)
 {
     size_t rank = (size_t)((s->n * per_mille + 999) / 1000);
-    return s->n == 0 ? 0 : s->at[rank > 0 ? rank - 1 : 0];
+    return s->n == 0 ? 0 : s->values[rank > 0 ? rank - 1 : 0];
 }
 
 /* Adds a result row that summarizes the samples, and frees them. */
@@ -40,9 +40,9 @@ static void add_row(struct measure_result *ret, const char *name, const char *un
 {
     double sum = 0;
     if (s->n > 0)
-        qsort(s->at, s->n, sizeof(*s->at), compare_doubles);
+        qsort(s->values, s->n, sizeof(*s->values), compare_doubles);
     for (size_t i = 0; i < s->n; i++)
-        sum += s->at[i];
+        sum += s->values[i];
     if (ret->rows_n < sizeof(ret->rows) / sizeof(ret->rows[0]))
         ret->rows[ret->rows_n++] = (struct measure_row){
             .name = name,
@@ -53,9 +53,9 @@ static void add_row(struct measure_result *ret, const char *name, const char *un
             .p50 = sample_percentile(s, 500),
             .p99 = sample_percentile(s, 990),
             .p999 = sample_percentile(s, 999),
-            .max = s->n > 0 ? s->at[s->n - 1] : 0,
+            .max = s->n > 0 ? s->values[s->n - 1] : 0,
         };
-    mem_free(s->at);
+    mem_free(s->values);
     *s = (struct samples){0};
 }
 
@@ -94,7 +94,7 @@ static bool has_survived(const struct measured_host *h, kith_time since_us)
     return h->running && h->running_since_us <= since_us && !h->paused;
 }
 
-static bool known_to_all(const struct measure *m, const struct death *d)
+static bool is_known_to_all(const struct measure *m, const struct death *d)
 {
     for (uint32_t i = 0; i < m->hosts_n; i++) {
         if (has_survived(&m->hosts[i], d->at_us) && !d->known[i])
@@ -109,7 +109,7 @@ static void report_deaths(const struct measure *m, struct measure_result *ret)
     uint64_t n = 0, cut_short = 0;
     for (const struct death *d = m->deaths; d; d = d->next) {
         uint32_t first = UINT32_MAX;
-        if (d->restarted && !known_to_all(m, d)) {
+        if (d->restarted && !is_known_to_all(m, d)) {
             cut_short++;
             continue;
         }
@@ -148,8 +148,8 @@ static void report_verdicts(const struct measure *m, struct measure_result *ret)
     struct samples flaps = {0};
     add_scalar(ret, "verdicts", "", (double)m->verdicts);
     add_scalar(ret, "false_verdicts", "", (double)m->false_n);
-    add_scalar(ret, "false_verdicts_late", "", (double)m->late_n);
-    add_scalar(ret, "false_verdicts_held", "", (double)m->false_held);
+    add_scalar(ret, "false_verdicts_late", "", (double)m->false_late_n);
+    add_scalar(ret, "false_verdicts_held", "", (double)m->false_accepted);
     for (uint32_t subject = 0; subject < m->hosts_n; subject++) {
         uint8_t worst = 0;
         for (uint32_t i = 0; i < m->hosts_n; i++) {
@@ -158,7 +158,7 @@ static void report_verdicts(const struct measure *m, struct measure_result *ret)
         }
         add_sample(&flaps, worst);
         for (const struct verdict *v = m->hosts[subject].verdicts; v; v = v->next) {
-            if (v->is_false && ret->false_verdicts_n < MEASURE_FALSE_KEPT)
+            if (v->is_false && ret->false_verdicts_n < MEASURE_FALSE_VERDICTS_MAX)
                 ret->false_verdicts[ret->false_verdicts_n++] = v->about;
         }
     }
@@ -174,19 +174,19 @@ static void report_splits(const struct measure *m, struct measure_result *ret)
 
 static void report_writes(const struct measure *m, struct measure_result *ret)
 {
-    struct samples held = {0}, copies = {0};
-    for (const struct write *w = m->writes; w; w = w->next) {
+    struct samples latency = {0}, copies = {0};
+    for (const struct tracked_write *w = m->writes; w; w = w->next) {
         for (uint32_t i = 0; i < m->hosts_n; i++) {
             if (i == w->host || !has_survived(&m->hosts[i], w->at_us))
                 continue;
             if (w->arrived[i])
-                add_sample(&held, decode_ms(w->arrived[i]));
+                add_sample(&latency, decode_ms(w->arrived[i]));
             else
-                held.missing++;
+                latency.missing++;
             add_sample(&copies, w->copies[i]);
         }
     }
-    add_row(ret, "write_held", "ms", &held);
+    add_row(ret, "write_held", "ms", &latency);
     add_row(ret, "write_copies", "", &copies);
 }
 
@@ -196,12 +196,12 @@ static void report_slots(const struct measure *m, const struct spread *spread, c
     struct samples times = {0};
     for (uint32_t i = 0; i < m->hosts_n; i++) {
         kith_time since_us;
-        if (spread_complete(spread, i, &since_us))
+        if (spread_is_complete(spread, i, &since_us))
             add_sample(&times, (double)(since_us - m->applied_us) / 1000.0);
         else
             times.missing += m->hosts[i].running;
     }
-    add_scalar(ret, make_row_name(ret, "", name, "_slots"), "", spread_keys(spread));
+    add_scalar(ret, make_row_name(ret, "", name, "_slots"), "", spread_key_count(spread));
     add_row(ret, name, "ms", &times);
 }
 
@@ -272,7 +272,7 @@ static void report_traffic(const struct measure *m, kith_time now_us, struct mea
         const char *name = wire_lane_name((enum wire_lane)lane);
         if (lanes[lane].n > 0 && lane > 0 && lane <= (int)WIRE_LANE_TOPIC)
             add_row(ret, make_row_name(ret, "sent_lane_", name, ""), "B/s", &lanes[lane]);
-        mem_free(lanes[lane].at);
+        mem_free(lanes[lane].values);
     }
     if (running > 0) {
         report_frame_kinds(m, seconds, running, ret);
@@ -286,7 +286,7 @@ static double age_ms(size_t tenths)
     return (double)tenths * 100.0 + 50.0;
 }
 
-static double age_percentile(const struct ages *a, uint64_t n, uint64_t per_mille)
+static double age_percentile(const struct age_histogram *a, uint64_t n, uint64_t per_mille)
 {
     uint64_t rank = (n * per_mille + 999) / 1000, seen = 0;
     size_t i = 0;
@@ -295,7 +295,7 @@ static double age_percentile(const struct ages *a, uint64_t n, uint64_t per_mill
     return age_ms(i);
 }
 
-static void report_ages(const struct ages *a, const char *name, struct measure_result *ret)
+static void report_ages(const struct age_histogram *a, const char *name, struct measure_result *ret)
 {
     uint64_t n = 0;
     double sum = 0;
@@ -316,15 +316,15 @@ static void report_ages(const struct ages *a, const char *name, struct measure_r
                                                     .max = age_percentile(a, n, 1000)};
 }
 
-static void report_marks(const struct measure *m, struct measure_result *ret)
+static void report_view_timers(const struct measure *m, struct measure_result *ret)
 {
-    for (const struct mark *k = m->marks; k; k = k->next) {
+    for (const struct view_timer *timer = m->view_timers; timer; timer = timer->next) {
         struct samples s = {0};
-        if (k->after_us < 0)
+        if (timer->elapsed_us < 0)
             s.missing = 1;
         else
-            add_sample(&s, (double)k->after_us / 1000.0);
-        add_row(ret, make_row_name(ret, "one_view_after_", k->what, ""), "ms", &s);
+            add_sample(&s, (double)timer->elapsed_us / 1000.0);
+        add_row(ret, make_row_name(ret, "one_view_after_", timer->what, ""), "ms", &s);
     }
     add_scalar(ret, "wrong_at_end", "", (double)m->wrong_views);
 }
@@ -347,7 +347,7 @@ void measure_finish(struct measure *m, kith_time now_us, struct measure_result *
         report_traffic(m, now_us, ret);
     report_ages(&m->load_ages, "load_age", ret);
     report_ages(&m->needed_ages, "load_age_needed", ret);
-    report_marks(m, ret);
+    report_view_timers(m, ret);
 }
 
 void measure_result_deinit(struct measure_result *r)

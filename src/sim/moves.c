@@ -8,20 +8,20 @@
 #define SIZE_MIN_BYTES (UINT64_C(1) << 20)
 #define DOUBLINGS      15 /* number of size classes, each twice the previous one */
 
-static uint64_t size_of(const struct effect_move_data *e)
+static uint64_t pass_bytes(const struct effect_move_data *e)
 {
     uint64_t hash = hash64_pair(e->service, e->slot);
-    uint64_t all = (SIZE_MIN_BYTES << hash % DOUBLINGS) + (hash >> 8) % SIZE_MIN_BYTES;
+    uint64_t total = (SIZE_MIN_BYTES << hash % DOUBLINGS) + (hash >> 8) % SIZE_MIN_BYTES;
 
     if (e->pass == DATA_PASS_PROBE)
         return 0;
-    return e->pass == DATA_PASS_LIVE ? all : all / 50;
+    return e->pass == DATA_PASS_LIVE ? total : total / 50;
 }
 
 void moves_begin(struct sim_queue *queue, const struct effect_move_data *e, uint32_t from,
                  uint32_t to, uint32_t run, kith_time now_us)
 {
-    uint64_t bytes = size_of(e);
+    uint64_t bytes = pass_bytes(e);
     struct buf encoded = {0}; /* decoded by complete_pass() */
 
     if (e->pass == DATA_PASS_GIVE_UP)
@@ -50,11 +50,11 @@ static bool complete_pass(struct sim_data_dirs *dirs, uint32_t from, const struc
 {
     const uint8_t *encoded = item->data.data;
     struct effect_move_data e = {0};
-    size_t service = encoded[1 + sizeof(e.data.b)], head = 2 + sizeof(e.data.b);
+    size_t service_len = encoded[1 + sizeof(e.data.b)], head = 2 + sizeof(e.data.b);
 
     memcpy(e.data.b, encoded + 1, sizeof(e.data.b));
-    e.service = bytes_of(encoded + head, service);
-    e.slot = bytes_of(encoded + head + service, item->data.len - head - service);
+    e.service = bytes_of(encoded + head, service_len);
+    e.slot = bytes_of(encoded + head + service_len, item->data.len - head - service_len);
     return !encoded[0] || sim_data_dirs_move(dirs, from, item->host, &e, ret_retained);
 }
 

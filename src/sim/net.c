@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct held {
-    struct held *next;
+struct queued_frame {
+    struct queued_frame *next;
     bool is_reply;
     struct bytes frame;
 };
@@ -24,14 +24,15 @@ struct conn {
     struct bytes uri;   /* owned */
     uint64_t index;
     bool up, wanted, connecting;
-    bool refused;         /* the opener has been notified that the connection is down */
-    uint32_t epoch;       /* incremented when it breaks, which invalidates frames in flight */
-    kith_time last_us[2]; /* arrival of the newest frame per direction, to preserve order */
-    kith_time stalled_us; /* since when frames have been blocked; 0 if not stalled */
-    kith_time retry_us;
-    kith_time used_us;             /* when the opener last sent a frame */
-    struct held *held, **held_end; /* waiting for the connection, or for a partition to end */
-    size_t held_count;
+    bool refused;   /* the opener has been notified that the connection is down */
+    uint32_t epoch; /* incremented when it breaks, which invalidates frames in flight */
+    kith_time last_arrival_us[2]; /* arrival of the newest frame per direction, to preserve order */
+    kith_time stalled_us;         /* since when frames have been blocked; 0 if not stalled */
+    kith_time backoff_us;
+    kith_time used_us; /* when the opener last sent a frame */
+    struct queued_frame *backlog,
+        **backlog_end; /* waiting for the connection, or for a partition to end */
+    size_t backlog_n;
 };
 
 TREE_HEAD(conn_tree, conn);
@@ -73,28 +74,28 @@ struct net {
     struct fault_counts *counts;
 };
 
-static void net_drop_held(struct conn *c);
+static void drop_backlog(struct conn *c);
 static void net_set_stalled(struct net *n, struct conn *c, kith_time at_us);
-static void net_release_held(struct net *n, struct conn *c, kith_time at);
+static void flush_backlog(struct net *n, struct conn *c, kith_time at);
 
 /* ---- locations and addresses ---- */
 
-static int end_compare(const struct net_node *a, const struct net_node *b)
+static int compare_node_names(const struct net_node *a, const struct net_node *b)
 {
     return bytes_compare(a->name, b->name);
 }
-TREE_FUNCTIONS(end_tree, net_node, by_name, end_compare)
+TREE_FUNCTIONS(end_tree, net_node, by_name, compare_node_names)
 
 /* Each seed picks a scale: one rack, a campus, or several cities. */
 static void generate_latencies(struct net *n)
 {
-    static const kith_time far_us[] = {300, 3000, 40000};
-    kith_time far = far_us[rng_below(n->rng, 3)];
+    static const kith_time scales_us[] = {300, 3000, 40000};
+    kith_time max_us = scales_us[rng_below(n->rng, 3)];
     size_t hosts = n->hosts_n;
     n->latency_us = mem_alloc(hosts * hosts * sizeof(*n->latency_us));
     for (size_t i = 0; i < hosts; i++) {
         for (size_t j = 0; j < i; j++) {
-            uint32_t us = 50 + (uint32_t)rng_below(n->rng, (uint64_t)far);
+            uint32_t us = 50 + (uint32_t)rng_below(n->rng, (uint64_t)max_us);
             n->latency_us[i * hosts + j] = n->latency_us[j * hosts + i] = us;
         }
     }
@@ -142,9 +143,9 @@ static kith_time net_rtt(const struct net *n, const struct conn *c)
 
 void net_set_address(struct net *n, uint32_t host, struct bytes addr)
 {
-    struct net_node *e = &n->nodes[host];
-    e->name = bytes_of(mem_copy(addr.data, addr.len), addr.len);
-    TREE_INSERT(end_tree, &n->names, e);
+    struct net_node *node = &n->nodes[host];
+    node->name = bytes_of(mem_copy(addr.data, addr.len), addr.len);
+    TREE_INSERT(end_tree, &n->names, node);
 }
 
 static const char *const schemes[NET_TRANSPORTS] = {"tcp://", "ws://", "ipc://"};
@@ -174,8 +175,8 @@ static uint32_t net_resolve(struct net *n, struct bytes uri, enum net_role *ret_
         break;
     }
     struct net_node key = {.name = bytes_of(uri.data + skip, uri.len - skip - 5)};
-    const struct net_node *e = TREE_FIND(end_tree, &n->names, &key);
-    return e ? e->host : NET_NO_HOST;
+    const struct net_node *node = TREE_FIND(end_tree, &n->names, &key);
+    return node ? node->host : NET_NO_HOST;
 }
 
 static bool is_blocked(const struct net *n, uint32_t from, uint32_t to)
@@ -244,7 +245,7 @@ static void schedule_link_event(struct net *n, const struct conn *c, bool up, ki
 static void set_link_state(struct net *n, struct conn *c, bool up)
 {
     if (c->up != up && n->measure)
-        measure_connection(n->measure, c->from, c->to, c->role, up);
+        measure_on_connection(n->measure, c->from, c->to, c->role, up);
     c->up = up;
 }
 
@@ -258,7 +259,7 @@ static void start_connecting(struct net *n, struct conn *c, kith_time now)
 }
 
 /* Finds or creates the connection to `uri`, marks it as wanted, and starts connecting if needed. */
-static struct conn *net_connection(struct net *n, uint32_t from, struct bytes uri, kith_time now)
+static struct conn *open_connection(struct net *n, uint32_t from, struct bytes uri, kith_time now)
 {
     struct conn key = {.uri = uri, .uri_hash = hash64(uri)};
     struct conn *c = TREE_FIND(conn_tree, &n->nodes[from].out, &key);
@@ -270,8 +271,8 @@ static struct conn *net_connection(struct net *n, uint32_t from, struct bytes ur
         c->to = net_resolve(n, uri, &c->role, &c->transport);
         c->index = n->conns.n;
         c->epoch = 1;
-        c->held_end = &c->held;
-        c->retry_us = NET_RETRY_MIN;
+        c->backlog_end = &c->backlog;
+        c->backoff_us = NET_RETRY_MIN;
         conns_add(&n->conns, c);
         conns_add(&n->nodes[from].opened, c);
         if (c->to != NET_NO_HOST)
@@ -285,30 +286,30 @@ static struct conn *net_connection(struct net *n, uint32_t from, struct bytes ur
 
 /* Breaks a connection, losing its frames in flight, and reconnects if it is wanted. With `notify`, the opener gets a
  * link event. */
-static void net_break(struct net *n, struct conn *c, bool notify, kith_time now)
+static void break_connection(struct net *n, struct conn *c, bool notify, kith_time now)
 {
     bool was_up = c->up;
     set_link_state(n, c, false);
     c->connecting = false;
     c->epoch++;
     net_set_stalled(n, c, 0);
-    c->last_us[0] = c->last_us[1] = 0;
-    net_drop_held(c);
+    c->last_arrival_us[0] = c->last_arrival_us[1] = 0;
+    drop_backlog(c);
     c->refused = c->refused || (was_up && notify);
     if (was_up && notify)
         schedule_link_event(n, c, false, now + net_rtt(n, c) / 2);
     if (c->wanted) {
         c->connecting = true;
-        net_schedule(n, SIM_CONNECT, c, now + c->retry_us, false, (struct bytes){0});
+        net_schedule(n, SIM_CONNECT, c, now + c->backoff_us, false, (struct bytes){0});
     }
 }
 
 void net_subscribe(struct net *n, uint32_t from, struct bytes uri, bool on, kith_time now_us)
 {
-    struct conn *c = net_connection(n, from, uri, now_us);
+    struct conn *c = open_connection(n, from, uri, now_us);
     c->wanted = on;
     if (!on && c->to != NET_NO_HOST) {
-        net_break(n, c, false, now_us);
+        break_connection(n, c, false, now_us);
     }
 }
 
@@ -323,8 +324,8 @@ static int compare_by_index(const void *a, const void *b)
  */
 static struct conns list_connections(const struct net *n, uint32_t host)
 {
-    const struct net_node *e = &n->nodes[host];
-    const struct conns *parts[] = {&e->opened, &e->pub, &e->in};
+    const struct net_node *node = &n->nodes[host];
+    const struct conns *parts[] = {&node->opened, &node->pub, &node->in};
     struct conns all = {0};
     for (size_t p = 0; p < sizeof(parts) / sizeof(parts[0]); p++) {
         for (size_t i = 0; i < parts[p]->n; i++) {
@@ -354,18 +355,18 @@ static void finish_connecting(struct net *n, struct conn *c, kith_time now)
         c->refused = c->refused || refused;
         count_blocked_frame(n, c, c->from, c->to);
         c->connecting = true;
-        kith_time wait = c->retry_us;
-        c->retry_us = kith_time_min(c->retry_us * 2, NET_RETRY_MAX);
+        kith_time wait = c->backoff_us;
+        c->backoff_us = kith_time_min(c->backoff_us * 2, NET_RETRY_MAX);
         net_schedule(n, SIM_CONNECT, c, now + wait, false, (struct bytes){0});
         return;
     }
     set_link_state(n, c, true);
     c->refused = false;
-    c->retry_us = NET_RETRY_MIN;
+    c->backoff_us = NET_RETRY_MIN;
     schedule_link_event(n, c, true, now);
     if (c->role != NET_PUB)
         net_schedule(n, SIM_IDLE, c, now + NET_IDLE, false, (struct bytes){0});
-    net_release_held(n, c, now);
+    flush_backlog(n, c, now);
 }
 
 static void close_if_idle(struct net *n, struct conn *c, kith_time now)
@@ -377,34 +378,34 @@ static void close_if_idle(struct net *n, struct conn *c, kith_time now)
         return;
     }
     c->wanted = false;
-    net_break(n, c, false, now);
+    break_connection(n, c, false, now);
 }
 
 /* ---- frames ---- */
 
-static void net_drop_held(struct conn *c)
+static void drop_backlog(struct conn *c)
 {
-    while (c->held) {
-        struct held *h = c->held;
-        c->held = h->next;
-        mem_free((void *)(uintptr_t)h->frame.data);
-        mem_free(h);
+    while (c->backlog) {
+        struct queued_frame *q = c->backlog;
+        c->backlog = q->next;
+        mem_free((void *)(uintptr_t)q->frame.data);
+        mem_free(q);
     }
-    c->held_end = &c->held;
-    c->held_count = 0;
+    c->backlog_end = &c->backlog;
+    c->backlog_n = 0;
 }
 
 /* Queues a frame until the connection can deliver it. */
-static void hold_frame(struct conn *c, bool is_reply, struct bytes frame)
+static void add_to_backlog(struct conn *c, bool is_reply, struct bytes frame)
 {
-    if (c->held_count >= NET_QUEUE_MAX)
+    if (c->backlog_n >= NET_QUEUE_MAX)
         return;
-    struct held *h = mem_alloc(sizeof(*h));
-    h->is_reply = is_reply;
-    h->frame = bytes_of(mem_copy(frame.data, frame.len), frame.len);
-    *c->held_end = h;
-    c->held_end = &h->next;
-    c->held_count++;
+    struct queued_frame *q = mem_alloc(sizeof(*q));
+    q->is_reply = is_reply;
+    q->frame = bytes_of(mem_copy(frame.data, frame.len), frame.len);
+    *c->backlog_end = q;
+    c->backlog_end = &q->next;
+    c->backlog_n++;
 }
 
 /* Sets stalled_us, and maintains the count of stalled connections. */
@@ -420,7 +421,7 @@ static void net_set_stalled(struct net *n, struct conn *c, kith_time at_us)
 static void stall_frame(struct net *n, struct conn *c, bool is_reply, struct bytes frame,
                         kith_time now)
 {
-    hold_frame(c, is_reply, frame);
+    add_to_backlog(c, is_reply, frame);
     if (c->stalled_us == 0) {
         net_set_stalled(n, c, now);
         net_schedule(n, SIM_STALLED, c, now + NET_STALL, is_reply, (struct bytes){0});
@@ -443,9 +444,9 @@ static kith_time arrival_time(struct net *n, struct conn *c, bool is_reply, kith
         rto *= 2;
         n->counts->n[FAULT_LOSS]++;
     }
-    if (at <= c->last_us[is_reply])
-        at = c->last_us[is_reply] + 1;
-    c->last_us[is_reply] = at;
+    if (at <= c->last_arrival_us[is_reply])
+        at = c->last_arrival_us[is_reply] + 1;
+    c->last_arrival_us[is_reply] = at;
     return at;
 }
 
@@ -459,38 +460,38 @@ static void transmit_frame(struct net *n, struct conn *c, bool is_reply, struct 
         return;
     }
     if (n->measure)
-        measure_sent(n->measure, from, to, frame, now);
+        measure_on_send(n->measure, from, to, frame, now);
     net_schedule(n, SIM_DELIVER, c, arrival_time(n, c, is_reply, now), is_reply, frame);
 }
 
 /*
  * Transmits the queued frames in order.
  */
-static void net_release_held(struct net *n, struct conn *c, kith_time at)
+static void flush_backlog(struct net *n, struct conn *c, kith_time at)
 {
-    struct held *list = c->held;
-    c->held = NULL;
-    c->held_end = &c->held;
-    c->held_count = 0;
+    struct queued_frame *list = c->backlog;
+    c->backlog = NULL;
+    c->backlog_end = &c->backlog;
+    c->backlog_n = 0;
     while (list) {
-        struct held *h = list;
-        list = h->next;
-        transmit_frame(n, c, h->is_reply, h->frame, at);
-        mem_free((void *)(uintptr_t)h->frame.data);
-        mem_free(h);
+        struct queued_frame *q = list;
+        list = q->next;
+        transmit_frame(n, c, q->is_reply, q->frame, at);
+        mem_free((void *)(uintptr_t)q->frame.data);
+        mem_free(q);
     }
 }
 
 void net_send(struct net *n, uint32_t from, struct bytes uri, struct bytes frame, kith_time now_us)
 {
-    struct conn *c = net_connection(n, from, uri, now_us);
+    struct conn *c = open_connection(n, from, uri, now_us);
     c->used_us = now_us;
     if (c->to == NET_NO_HOST)
         return;
     if (c->up)
         transmit_frame(n, c, false, frame, now_us);
     else
-        hold_frame(c, false, frame);
+        add_to_backlog(c, false, frame);
 }
 
 void net_reply(struct net *n, uint32_t from, uint64_t route, struct bytes frame, kith_time now_us)
@@ -552,7 +553,7 @@ struct net *net_new(uint32_t hosts, const struct net_map *map, struct rng *rng,
     return n;
 }
 
-void net_measure(struct net *n, struct measure *m)
+void net_set_measure(struct net *n, struct measure *m)
 {
     n->measure = m;
 }
@@ -565,7 +566,7 @@ bool net_is_partitioned(const struct net *n, uint32_t a, uint32_t b)
 void net_free(struct net *n)
 {
     for (size_t i = 0; i < n->conns.n; i++) {
-        net_drop_held(n->conns.list[i]);
+        drop_backlog(n->conns.list[i]);
         mem_free((void *)(uintptr_t)n->conns.list[i]->uri.data);
         mem_free(n->conns.list[i]);
     }
@@ -605,7 +606,7 @@ kith_time net_changed_us(const struct net *n)
     return n->changed_us;
 }
 
-void net_changed(struct net *n, kith_time now_us)
+void net_on_change(struct net *n, kith_time now_us)
 {
     n->changed_us = now_us;
     for (size_t i = 0; n->stalled_n > 0 && i < n->conns.n; i++) {
@@ -620,8 +621,8 @@ void net_changed(struct net *n, kith_time now_us)
             at += rto;
         }
         net_set_stalled(n, c, 0);
-        c->last_us[0] = c->last_us[1] = at;
-        net_release_held(n, c, at);
+        c->last_arrival_us[0] = c->last_arrival_us[1] = at;
+        flush_backlog(n, c, at);
     }
 }
 
@@ -634,7 +635,7 @@ void net_heal(struct net *n, kith_time now_us)
         n->hosts[i].rx_blocked = n->hosts[i].tx_blocked = false;
         n->hosts[i].blocked_transports = 0;
     }
-    net_changed(n, now_us);
+    net_on_change(n, now_us);
 }
 
 void net_drop_host(struct net *n, uint32_t host, bool silent, kith_time now_us)
@@ -645,9 +646,9 @@ void net_drop_host(struct net *n, uint32_t host, bool silent, kith_time now_us)
         if (c->from == host) {
             c->wanted = false;
             if (c->to != NET_NO_HOST)
-                net_break(n, c, false, now_us);
+                break_connection(n, c, false, now_us);
         } else if (c->up && !silent) {
-            net_break(n, c, true, now_us);
+            break_connection(n, c, true, now_us);
         }
     }
     mem_free(all.list);
@@ -660,13 +661,13 @@ void net_reset_connections(struct net *n, uint32_t host, kith_time now_us)
         struct conn *c = all.list[i];
         if (c->up && rng_below(n->rng, 2) == 0) {
             n->counts->n[FAULT_RESET]++;
-            net_break(n, c, true, now_us);
+            break_connection(n, c, true, now_us);
         }
     }
     mem_free(all.list);
 }
 
-bool net_item(struct net *n, const struct sim_item *item, struct net_arrival *ret)
+bool net_on_item(struct net *n, const struct sim_item *item, struct net_arrival *ret)
 {
     struct conn *c = n->conns.list[item->a];
     if (item->b != c->epoch)
@@ -677,7 +678,7 @@ bool net_item(struct net *n, const struct sim_item *item, struct net_arrival *re
         return false;
     case SIM_STALLED:
         if (c->up && c->stalled_us != 0 && item->at_us - c->stalled_us >= NET_STALL)
-            net_break(n, c, true, item->at_us);
+            break_connection(n, c, true, item->at_us);
         return false;
     case SIM_IDLE:
         close_if_idle(n, c, item->at_us);

@@ -66,10 +66,10 @@ struct measure;
 struct net *net_new(uint32_t hosts, const struct net_map *map, struct rng *rng,
                     struct sim_queue *queue, struct fault_counts *counts);
 /* Reports frames and connections to `m`, which is borrowed. */
-void net_measure(struct net *n, struct measure *m);
+void net_set_measure(struct net *n, struct measure *m);
 void net_free(struct net *n);
 
-/* The caller may modify the result, and then calls net_changed(). */
+/* The caller may modify the result, and then calls net_on_change(). */
 struct net_host *net_host(struct net *n, uint32_t host);
 void net_set_address(struct net *n, uint32_t host, struct bytes addr); /* host part of its URIs */
 void net_set_partition(struct net *n, uint32_t from, uint32_t to, bool on);
@@ -78,8 +78,8 @@ kith_time net_one_way_us(const struct net *n, uint32_t a, uint32_t b);
 /* Clears all partitions, packet loss and added latency. */
 void net_heal(struct net *n, kith_time now_us);
 /* Call after changing partitions or hosts. Resumes the stalled connections that can now deliver. */
-void net_changed(struct net *n, kith_time now_us);
-kith_time net_changed_us(const struct net *n); /* time of the last net_changed() */
+void net_on_change(struct net *n, kith_time now_us);
+kith_time net_changed_us(const struct net *n); /* time of the last net_on_change() */
 /* Closes the host's sockets. With `silent`, hosts that are connected to it get no reset. */
 void net_drop_host(struct net *n, uint32_t host, bool silent, kith_time now_us);
 void net_reset_connections(struct net *n, uint32_t host,
@@ -101,7 +101,7 @@ struct net_arrival {
 };
 /* Handles SIM_DELIVER, SIM_CONNECT, SIM_STALLED and SIM_IDLE. Returns true if the item's frame must be handed to the
  * host that *ret names. */
-bool net_item(struct net *n, const struct sim_item *item, struct net_arrival *ret);
+bool net_on_item(struct net *n, const struct sim_item *item, struct net_arrival *ret);
 
 /* For SIM_LINK items: the URI of the connection. */
 struct bytes net_uri(const struct net *n, uint64_t conn);

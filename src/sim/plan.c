@@ -68,7 +68,7 @@ static bool shape_blocks(enum shape shape, uint32_t n, uint32_t from, uint32_t t
 
 /* Each seed disables about half of the kinds. Some kinds are never picked here: lost writes result from power
  * losses, and the others come only from scenarios or other plans. */
-static void weigh_all(struct plan *p)
+static void set_random_weights(struct plan *p)
 {
     for (int i = 0; i < FAULT_KINDS; i++)
         p->weights[i] = i == FAULT_LOST_WRITES || i == FAULT_BLOCK_TRANSPORT || i == FAULT_REJOIN ||
@@ -77,7 +77,7 @@ static void weigh_all(struct plan *p)
                             : 1 + (uint32_t)rng_below(p->w->rng, 5);
 }
 
-static void weigh_crashes(struct plan *p)
+static void set_crash_weights(struct plan *p)
 {
     p->weights[FAULT_KILL] = 2;
     p->weights[FAULT_POWER] = 4;
@@ -85,7 +85,7 @@ static void weigh_crashes(struct plan *p)
     p->weights[FAULT_DISK_FULL] = 1;
 }
 
-static void weigh_partitions(struct plan *p)
+static void set_partition_weights(struct plan *p)
 {
     p->weights[FAULT_PARTITION] = 4;
     p->weights[FAULT_PARTITION_ONE_WAY] = 2;
@@ -96,7 +96,7 @@ static void weigh_partitions(struct plan *p)
     p->weights[FAULT_REPLACE] = p->w->replaces ? 2 : 0;
 }
 
-static void weigh_churn(struct plan *p)
+static void set_churn_weights(struct plan *p)
 {
     static const enum fault kinds[] = {FAULT_PARTITION, FAULT_PARTITION_ONE_WAY,
                                        FAULT_PAUSE,     FAULT_KILL,
@@ -111,10 +111,10 @@ static void weigh_churn(struct plan *p)
 
 struct plan *plan_new(struct site_world *w, enum plan_kind kind)
 {
-    static void (*const weigh[])(struct plan *) = {[PLAN_ALL] = weigh_all,
-                                                   [PLAN_CRASHES] = weigh_crashes,
-                                                   [PLAN_PARTITIONS] = weigh_partitions,
-                                                   [PLAN_CHURN] = weigh_churn};
+    static void (*const set_weights[])(struct plan *) = {[PLAN_ALL] = set_random_weights,
+                                                         [PLAN_CRASHES] = set_crash_weights,
+                                                         [PLAN_PARTITIONS] = set_partition_weights,
+                                                         [PLAN_CHURN] = set_churn_weights};
     static const kith_time longest_gap_us[] = {[PLAN_ALL] = 8 * KITH_SEC,
                                                [PLAN_CRASHES] = 3 * KITH_SEC,
                                                [PLAN_PARTITIONS] = 20 * KITH_SEC,
@@ -122,7 +122,7 @@ struct plan *plan_new(struct site_world *w, enum plan_kind kind)
     struct plan *p = mem_alloc(sizeof(*p));
     p->w = w;
     p->kind = kind;
-    weigh[kind](p);
+    set_weights[kind](p);
     for (int i = 0; i < FAULT_KINDS; i++)
         p->weights_sum += p->weights[i];
     if (p->weights_sum == 0)
@@ -136,7 +136,7 @@ void plan_free(struct plan *p)
     mem_free(p);
 }
 
-kith_time plan_gap(struct plan *p)
+kith_time plan_pick_delay(struct plan *p)
 {
     return rng_between(p->w->rng, p->gap_us / 4, p->gap_us * 2);
 }
@@ -242,10 +242,10 @@ static void restart_daemon(struct plan *p, const struct plan_fault *f, kith_time
     struct site *s = p->w->sites[f->host];
     struct event event = {.kind = EVENT_STOP, .back_us = RESTART_GRACE};
     kith_time until;
-    if (!site_is_running(s) || site_paused(s, &until))
+    if (!site_is_running(s) || site_is_paused(s, &until))
         return;
     p->w->counts->n[FAULT_RESTART]++;
-    site_event(s, &event, now_us);
+    site_deliver_event(s, &event, now_us);
     schedule_end(p, SIM_BOOT, f, now_us + f->duration_us);
 }
 
@@ -253,14 +253,14 @@ static void pause_daemon(struct plan *p, const struct plan_fault *f, kith_time n
 {
     struct site *s = p->w->sites[f->host];
     kith_time until;
-    if (!site_is_running(s) || site_paused(s, &until))
+    if (!site_is_running(s) || site_is_paused(s, &until))
         return;
     p->w->counts->n[FAULT_PAUSE]++;
-    site_pause(s, true, now_us, now_us + f->duration_us);
+    site_set_paused(s, true, now_us, now_us + f->duration_us);
     schedule_end(p, SIM_RESUME, f, now_us + f->duration_us);
 }
 
-void plan_begin(struct plan *p, const struct plan_fault *f, kith_time now_us)
+void plan_begin_fault(struct plan *p, const struct plan_fault *f, kith_time now_us)
 {
     struct site *s = p->w->sites[f->host];
     struct net_host *h = net_host(p->w->net, f->host);
@@ -281,7 +281,7 @@ void plan_begin(struct plan *p, const struct plan_fault *f, kith_time now_us)
     case FAULT_PARTITION:
     case FAULT_PARTITION_ONE_WAY:
         set_partition(p, f, true);
-        net_changed(p->w->net, now_us); /* records the time of the change */
+        net_on_change(p->w->net, now_us); /* records the time of the change */
         break;
     case FAULT_LOSS:
         h->loss_ppm = (uint32_t)f->value;
@@ -313,7 +313,7 @@ void plan_begin(struct plan *p, const struct plan_fault *f, kith_time now_us)
     schedule_end(p, SIM_FAULT_END, f, now_us + f->duration_us);
 }
 
-void plan_end(struct plan *p, const struct sim_item *item)
+void plan_end_fault(struct plan *p, const struct sim_item *item)
 {
     struct plan_fault f;
     memcpy(&f, item->data.data, sizeof(f));
@@ -322,7 +322,7 @@ void plan_end(struct plan *p, const struct sim_item *item)
     case FAULT_PARTITION:
     case FAULT_PARTITION_ONE_WAY:
         set_partition(p, &f, false);
-        net_changed(p->w->net, item->at_us);
+        net_on_change(p->w->net, item->at_us);
         break;
     case FAULT_LOSS:
         net_host(p->w->net, f.host)->loss_ppm = 0;
@@ -348,12 +348,12 @@ void plan_heal(struct plan *p, kith_time now_us)
     for (uint32_t i = 0; i < p->w->sites_n; i++) {
         struct site *s = p->w->sites[i];
         site_repair(s);
-        site_pause(s, false, now_us, 0);
-        site_power(s, true);
+        site_set_paused(s, false, now_us, 0);
+        site_set_power(s, true);
         if (!site_is_running(s)) {
             struct sim_item item = {.at_us = now_us, .kind = SIM_BOOT, .host = i};
             sim_queue_add(p->w->queue, &item);
         }
     }
-    net_changed(p->w->net, now_us);
+    net_on_change(p->w->net, now_us);
 }

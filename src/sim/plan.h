@@ -31,11 +31,11 @@ struct plan *plan_new(struct site_world *w, enum plan_kind kind);
 void plan_free(struct plan *p);
 
 /* Time until the next random fault. */
-kith_time plan_gap(struct plan *p);
+kith_time plan_pick_delay(struct plan *p);
 void plan_pick_fault(struct plan *p, struct plan_fault *ret);
 /* Starts the fault. If it has a duration, schedules SIM_FAULT_END, SIM_BOOT or SIM_RESUME. */
-void plan_begin(struct plan *p, const struct plan_fault *f, kith_time now_us);
-void plan_end(struct plan *p, const struct sim_item *item);
+void plan_begin_fault(struct plan *p, const struct plan_fault *f, kith_time now_us);
+void plan_end_fault(struct plan *p, const struct sim_item *item);
 /* Ends all faults: hosts that are down start, and paused ones resume. */
 void plan_heal(struct plan *p, kith_time now_us);
 

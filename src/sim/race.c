@@ -27,7 +27,7 @@ struct client {
     uint64_t value; /* the value being written */
     kith_time sent_us;
     struct ulid session; /* zero: none */
-    bool holds;          /* was granted the lock, and has not released it */
+    bool holds_lock;     /* was granted the lock, and has not released it */
     bool succeeded;      /* has incremented the key since healing */
 };
 
@@ -127,7 +127,7 @@ static void send_request(struct race *r, uint32_t host, enum pending_request wha
     c->seq = r->seq;
     c->sent_us = now_us;
     frame_pack(&frame, &envelope, buf_bytes(payload));
-    site_request(r->w->sites[host], RACE_ROUTE | r->seq, buf_bytes(&frame), now_us);
+    site_deliver_request(r->w->sites[host], RACE_ROUTE | r->seq, buf_bytes(&frame), now_us);
     buf_deinit(&frame);
 }
 
@@ -194,11 +194,11 @@ static void send_renewal(struct race *r, uint32_t host, kith_time now_us)
 static void toggle_lock(struct race *r, uint32_t host, kith_time now_us)
 {
     struct client *c = &r->clients[host];
-    struct key_op op = {.kind = c->holds ? KEY_OP_KIND_UNLOCK : KEY_OP_KIND_LOCK,
+    struct key_op op = {.kind = c->holds_lock ? KEY_OP_KIND_UNLOCK : KEY_OP_KIND_LOCK,
                         .key = bytes_str("race/lock"),
                         .session = c->session};
 
-    send_key_op(r, host, c->holds ? PENDING_UNLOCK : PENDING_LOCK, &op, now_us);
+    send_key_op(r, host, c->holds_lock ? PENDING_UNLOCK : PENDING_LOCK, &op, now_us);
 }
 
 static void abandon_request(struct race *r, struct client *c)
@@ -206,7 +206,7 @@ static void abandon_request(struct race *r, struct client *c)
     r->counts.unknown += c->pending == PENDING_INCREMENT;
     if (c->pending == PENDING_LOCK || c->pending == PENDING_UNLOCK)
         c->session = (struct ulid){0}; /* the lock state is unknown, so let the session expire */
-    c->holds = false;
+    c->holds_lock = false;
     c->pending = PENDING_NONE;
 }
 
@@ -221,12 +221,12 @@ kith_time race_act(struct race *r, uint32_t host, kith_time now_us)
         abandon_request(r, c);
     if (!is_participant(r, host) || (r->healed && c->succeeded && c->pending == PENDING_NONE))
         return KITH_NEVER;
-    if (c->pending == PENDING_NONE && site_is_running(s) && !site_paused(s, &until)) {
+    if (c->pending == PENDING_NONE && site_is_running(s) && !site_is_paused(s, &until)) {
         if (r->counters || r->healed || rng_below(rng, 2) == 0)
             increment_counter(r, host, now_us);
         else if (ulid_is_zero(&c->session))
             open_session(r, host, now_us);
-        else if (c->holds && rng_below(rng, 3) > 0)
+        else if (c->holds_lock && rng_below(rng, 3) > 0)
             send_renewal(r, host, now_us);
         else
             toggle_lock(r, host, now_us);
@@ -258,7 +258,7 @@ static void check_lock_grant(struct race *r, uint32_t host, const struct keys_ch
     uint64_t lock_index = response->results_n ? response->results[0].locks : 0;
 
     r->counts.locked++;
-    r->clients[host].holds = true;
+    r->clients[host].holds_lock = true;
     if (lock_index == 0 || lock_index >= VALUES_MAX)
         check_violation(r->w->check, host, now_us, "a lock was given without a turn");
     else if (r->lock_holders[lock_index] && r->lock_holders[lock_index] != host + 1)
@@ -282,7 +282,7 @@ static void handle_keys_changed(struct race *r, uint32_t host, const struct keys
     if (c->pending == PENDING_LOCK && response->done)
         check_lock_grant(r, host, response, now_us);
     if (c->pending == PENDING_UNLOCK)
-        c->holds = false;
+        c->holds_lock = false;
     if (response->errors_n && response->errors[0].no_session)
         c->session = (struct ulid){0};
 }
@@ -296,11 +296,12 @@ static void handle_failure(struct race *r, struct client *c, const struct failed
     r->counts.refused++;
     if (c->pending == PENDING_RENEW) {
         c->session = (struct ulid){0};
-        c->holds = false;
+        c->holds_lock = false;
     }
 }
 
-void race_reply(struct race *r, uint32_t host, uint64_t route, struct bytes frame, kith_time now_us)
+void race_on_reply(struct race *r, uint32_t host, uint64_t route, struct bytes frame,
+                   kith_time now_us)
 {
     struct client *c = &r->clients[host];
     struct frame f;
@@ -345,7 +346,7 @@ bool race_has_recovered(const struct race *r, struct buf *why)
     return true;
 }
 
-void race_final(struct race *r, uint32_t host, kith_time now_us)
+void race_check_final(struct race *r, uint32_t host, kith_time now_us)
 {
     uint64_t index, value = read_key(r, host, &index);
 

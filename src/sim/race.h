@@ -23,15 +23,15 @@ void race_free(struct race *r); /* accepts NULL */
 
 /* Runs one action of the host's client. Returns the time of its next action, or KITH_NEVER. */
 kith_time race_act(struct race *r, uint32_t host, kith_time now_us);
-void race_reply(struct race *r, uint32_t host, uint64_t route, struct bytes frame,
-                kith_time now_us);
+void race_on_reply(struct race *r, uint32_t host, uint64_t route, struct bytes frame,
+                   kith_time now_us);
 
 /* Call when the faults have healed. */
 void race_heal(struct race *r);
 /* Returns whether every client has succeeded since healing. If not, *why names one. */
 bool race_has_recovered(const struct race *r, struct buf *why);
 /* Checks the key's final value on this host. */
-void race_final(struct race *r, uint32_t host, kith_time now_us);
+void race_check_final(struct race *r, uint32_t host, kith_time now_us);
 
 struct race_counts {
     uint64_t counted, locked;    /* successful increments and lock acquisitions */

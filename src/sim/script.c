@@ -4,7 +4,7 @@
 #include "sim/sim_alerts.h"
 #include "sim/sim_load.h"
 
-bool *script_pick(struct rng *rng, uint32_t hosts, const struct scenario_peers *peers)
+bool *script_pick_hosts(struct rng *rng, uint32_t hosts, const struct scenario_peers *peers)
 {
     bool *ret = mem_alloc(hosts * sizeof(*ret));
     uint64_t left = ((uint64_t)hosts * peers->share_ppm + 999999) / 1000000;
@@ -25,7 +25,7 @@ bool *script_pick(struct rng *rng, uint32_t hosts, const struct scenario_peers *
 
 static bool *pick_hosts(struct site_world *w, const struct scenario_peers *peers)
 {
-    return script_pick(w->rng, w->sites_n, peers);
+    return script_pick_hosts(w->rng, w->sites_n, peers);
 }
 
 static void start_partition(struct site_world *w, const struct scenario_fault *f)
@@ -53,20 +53,20 @@ static void start_random_pauses(struct site_world *w, const struct scenario_faul
                             .host = host,
                             .a = (uint64_t)f->min_us,
                             .b = (uint64_t)f->max_us,
-                            .c = w->pauses};
+                            .c = w->pause_generation};
     sim_queue_add(w->queue, &item);
 }
 
-void script_pause(struct site_world *w, const struct sim_item *item)
+void script_on_pause(struct site_world *w, const struct sim_item *item)
 {
     struct site *s = w->sites[item->host];
     kith_time low = (kith_time)item->a, high = (kith_time)item->b, until;
-    if (item->c != w->pauses)
+    if (item->c != w->pause_generation)
         return;
     kith_time resume_us = item->at_us + rng_between(w->rng, low, high);
-    if (site_is_running(s) && !site_paused(s, &until)) {
+    if (site_is_running(s) && !site_is_paused(s, &until)) {
         w->counts->n[FAULT_PAUSE]++;
-        site_pause(s, true, item->at_us, resume_us);
+        site_set_paused(s, true, item->at_us, resume_us);
         struct sim_item resume = {.at_us = resume_us, .kind = SIM_RESUME, .host = item->host};
         sim_queue_add(w->queue, &resume);
     }
@@ -90,7 +90,7 @@ static void schedule_bounce(struct site_world *w, const struct scenario_fault *f
     measure_expect_restart(w->measure, host, now_us);
 }
 
-void script_bounce(struct site_world *w, const struct sim_item *item)
+void script_on_bounce(struct site_world *w, const struct sim_item *item)
 {
     struct site *s = w->sites[item->host];
     w->counts->n[FAULT_KILL] += site_is_running(s);
@@ -100,7 +100,7 @@ void script_bounce(struct site_world *w, const struct sim_item *item)
 static void leave_cluster(struct site *s, kith_time now_us)
 {
     struct event event = {.kind = EVENT_STOP, .leave = true};
-    site_event(s, &event, now_us);
+    site_deliver_event(s, &event, now_us);
 }
 
 /* Applies a fault to one host's daemon or power. */
@@ -115,16 +115,16 @@ static void apply_daemon_fault(struct site_world *w, const struct scenario_fault
         site_kill(s, f->kind == SCENARIO_POWER, now_us);
         break;
     case SCENARIO_RESTART:
-        site_power(s, true);
+        site_set_power(s, true);
         if (!site_is_running(s))
             site_boot(s, now_us);
         break;
     case SCENARIO_PAUSE:
         w->counts->n[FAULT_PAUSE] += site_is_running(s);
-        site_pause(s, site_is_running(s), now_us, KITH_NEVER);
+        site_set_paused(s, site_is_running(s), now_us, KITH_NEVER);
         break;
     case SCENARIO_RESUME:
-        site_pause(s, false, now_us, now_us);
+        site_set_paused(s, false, now_us, now_us);
         break;
     case SCENARIO_LEAVE:
         leave_cluster(s, now_us);
@@ -167,7 +167,7 @@ static void apply_other_fault(struct site_world *w, const struct scenario_fault 
         break;
     case SCENARIO_FLOOD:
         sim_alerts_flood(w->alerts, host);
-        sim_load_rules(w->operator, host, now_us);
+        sim_load_put_alert_rules(w->operator, host, now_us);
         break;
     case SCENARIO_FORGET:
         (void)sim_load_forget(w->operator, site_node(w->sites[host]), now_us);
@@ -201,16 +201,16 @@ static void apply_other_fault(struct site_world *w, const struct scenario_fault 
 void script_run_fault(struct site_world *w, const struct scenario_fault *f, kith_time now_us)
 {
     if (f->kind == SCENARIO_PARTITION || f->kind == SCENARIO_PARTITION_ONE_WAY) {
-        measure_partition(w->measure, now_us);
+        measure_on_partition(w->measure, now_us);
         start_partition(w, f);
-        net_changed(w->net, now_us);
+        net_on_change(w->net, now_us);
         return;
     }
     if (f->kind == SCENARIO_HEAL) {
-        measure_heal(w->measure);
+        measure_on_heal(w->measure);
         net_heal(w->net, now_us);
-        w->pauses++;
-        measure_mark(w->measure, "heal", now_us);
+        w->pause_generation++;
+        measure_start_view_timer(w->measure, "heal", now_us);
     }
     if (f->kind == SCENARIO_BOUNCE) {
         struct sim_item mark = {.at_us = now_us + f->value, .kind = SIM_MARK, .a = SIM_MARK_BOUNCE};
@@ -224,5 +224,5 @@ void script_run_fault(struct site_world *w, const struct scenario_fault *f, kith
         apply_other_fault(w, f, host, now_us);
     }
     mem_free(who);
-    net_changed(w->net, now_us);
+    net_on_change(w->net, now_us);
 }

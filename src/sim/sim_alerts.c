@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define STEP (10 * KITH_SEC)
+#define MEASURE_INTERVAL (10 * KITH_SEC)
 
 struct received_alert { /* the last notification of an alert */
     uint64_t id;
@@ -43,7 +43,7 @@ void sim_alerts_free(struct sim_alerts *a)
     mem_free(a);
 }
 
-struct put_alert_rules sim_alerts_rules(struct arena *mem)
+struct put_alert_rules sim_alerts_make_rules(struct arena *mem)
 {
     struct alert_rule *rule = arena_alloc(mem, sizeof(*rule));
     struct alert_receiver *to = arena_alloc(mem, sizeof(*to));
@@ -62,8 +62,8 @@ void sim_alerts_flood(struct sim_alerts *a, uint32_t host)
     a->floods[host] = true;
     if (a->metrics)
         return;
-    a->metrics = arena_array(&a->mem, SIM_ALERTS_EACH, sizeof(*a->metrics));
-    for (uint32_t i = 0; i < SIM_ALERTS_EACH; i++)
+    a->metrics = arena_array(&a->mem, SIM_ALERTS_PER_HOST, sizeof(*a->metrics));
+    for (uint32_t i = 0; i < SIM_ALERTS_PER_HOST; i++)
         a->metrics[i] = (struct metric_value){
             .series = bytes_str(arena_printf(&a->mem, "instance/flood/%" PRIu32 "/cpu", i)),
             .value = 1000,
@@ -74,9 +74,9 @@ bool sim_alerts_measure(struct sim_alerts *a, uint32_t host, kith_time now_us, s
 {
     if (!a->floods[host] || now_us < a->next_us[host])
         return false;
-    a->next_us[host] = now_us + STEP;
+    a->next_us[host] = now_us + MEASURE_INTERVAL;
     *ret = (struct event){.kind = EVENT_MEASURE};
-    ret->measure = (struct event_measure){.figures = a->metrics, .figures_n = SIM_ALERTS_EACH};
+    ret->measure = (struct event_measure){.figures = a->metrics, .figures_n = SIM_ALERTS_PER_HOST};
     return true;
 }
 
@@ -122,8 +122,8 @@ static void receive_alert(struct site_world *w, uint32_t host, const struct aler
     a->received[at] = (struct received_alert){.id = id, .host = host, .firing = !info->over_ms};
 }
 
-void sim_alerts_notify(struct site_world *w, uint32_t host, uint32_t run,
-                       const struct effect_notify *e, kith_time now_us)
+void sim_alerts_on_notify(struct site_world *w, uint32_t host, uint32_t run,
+                          const struct effect_notify *e, kith_time now_us)
 {
     struct sim_item item = {.at_us = now_us + 5 * KITH_MS,
                             .kind = SIM_NOTIFIED,
@@ -144,11 +144,11 @@ void sim_alerts_notify(struct site_world *w, uint32_t host, uint32_t run,
 
 /* ---- final checks ---- */
 
-void sim_alerts_final(struct site_world *w, kith_time now_us)
+void sim_alerts_check_final(struct site_world *w, kith_time now_us)
 {
     const struct sim_alerts *a = w->alerts;
-    uint32_t all = a->flooded * SIM_ALERTS_EACH;
-    if (a->received_n < (all < ALERTS_MAX ? all : ALERTS_MAX))
+    uint32_t total = a->flooded * SIM_ALERTS_PER_HOST;
+    if (a->received_n < (total < ALERTS_MAX ? total : ALERTS_MAX))
         check_violation(w->check, 0, now_us, "people heard of %zu alerts only", a->received_n);
     for (uint32_t host = 0; a->flooded && host < w->sites_n; host++) {
         struct arena mem = {0};
@@ -156,15 +156,15 @@ void sim_alerts_final(struct site_world *w, kith_time now_us)
         if (!site_peer(w->sites[host]))
             continue;
         const struct state *state = peer_state(site_peer(w->sites[host]));
-        const struct alert *rows = alert_rows(state, &mem, &n);
+        const struct alert *rows = alert_rows_load(state, &mem, &n);
         for (uint32_t i = 0; i < n; i++)
             firing += !rows[i].row.over_ms;
-        uint32_t overflow = alert_rows_overflow(state, &mem);
-        if (firing > ALERTS_MAX || firing < (all < ALERTS_MAX ? all : ALERTS_MAX) ||
-            firing + overflow != all)
+        uint32_t overflow = alert_rows_count_overflow(state, &mem);
+        if (firing > ALERTS_MAX || firing < (total < ALERTS_MAX ? total : ALERTS_MAX) ||
+            firing + overflow != total)
             check_violation(w->check, host, now_us,
                             "keeps %" PRIu32 " alerts and counts %" PRIu32 ", of %" PRIu32, firing,
-                            overflow, all);
+                            overflow, total);
         arena_deinit(&mem);
     }
 }

@@ -8,12 +8,12 @@ struct sim_dir {
     uint32_t host;
     char slot[160]; /* SERVICE/SLOT */
     bool retained;
-    struct ulid data;
+    struct ulid lineage;
     uint64_t writes; /* the number of its lineage's writes that it contains */
 };
 
 struct lineage {
-    struct ulid data;
+    struct ulid id;
     uint64_t writes;
 };
 
@@ -36,14 +36,14 @@ void sim_data_dirs_free(struct sim_data_dirs *dirs)
     mem_free(dirs);
 }
 
-static void name_slot(char ret[160], struct bytes service, struct bytes slot)
+static void format_slot_name(char ret[160], struct bytes service, struct bytes slot)
 {
-    size_t len = service.len < 80 ? service.len : 80, more = slot.len < 70 ? slot.len : 70;
+    size_t len = service.len < 80 ? service.len : 80, slot_len = slot.len < 70 ? slot.len : 70;
 
     memset(ret, 0, 160);
     memcpy(ret, service.data, len);
     ret[len] = '/';
-    memcpy(ret + len + 1, slot.data, more);
+    memcpy(ret + len + 1, slot.data, slot_len);
 }
 
 /* Returns the slot's current directory on a host, ignoring retained ones. */
@@ -63,58 +63,58 @@ static struct sim_dir *add_dir(struct sim_data_dirs *dirs, uint32_t host, const 
     dirs->items = mem_grow(dirs->items, dirs->count + 1, sizeof(*dirs->items));
     struct sim_dir *ret = &dirs->items[dirs->count++];
 
-    *ret = (struct sim_dir){.host = host, .data = *data};
+    *ret = (struct sim_dir){.host = host, .lineage = *data};
     memcpy(ret->slot, slot, sizeof(ret->slot));
     return ret;
 }
 
-static struct lineage *lineage_of(struct sim_data_dirs *dirs, const struct ulid *data)
+static struct lineage *find_or_add_lineage(struct sim_data_dirs *dirs, const struct ulid *data)
 {
     for (size_t i = 0; i < dirs->lineages_n; i++) {
-        if (ulid_equal(&dirs->lineages[i].data, data))
+        if (ulid_equal(&dirs->lineages[i].id, data))
             return &dirs->lineages[i];
     }
     dirs->lineages = mem_grow(dirs->lineages, dirs->lineages_n + 1, sizeof(*dirs->lineages));
-    dirs->lineages[dirs->lineages_n] = (struct lineage){.data = *data};
+    dirs->lineages[dirs->lineages_n] = (struct lineage){.id = *data};
     return &dirs->lineages[dirs->lineages_n++];
 }
 
 /* In the effect, `data` is the expected lineage, `data_counts` enables lineage tracking, `state` means that the data
  * must not be lost, and `anew` requests a start with empty data. */
-const char *sim_data_dirs_start(struct sim_data_dirs *dirs, uint32_t host,
-                                const struct effect_start *e, struct event_started *ret)
+const char *sim_data_dirs_on_start(struct sim_data_dirs *dirs, uint32_t host,
+                                   const struct effect_start *e, struct event_started *ret)
 {
     char slot[160];
     const char *violation = NULL;
 
     if (!e->data_counts)
         return NULL;
-    name_slot(slot, e->service, e->slot);
+    format_slot_name(slot, e->service, e->slot);
     struct sim_dir *dir = find_dir(dirs, host, slot);
     bool starts_empty = e->anew || (ulid_equal(&e->data, &e->instance) && !e->began);
 
-    if (dir && !ulid_is_zero(&e->data) && !ulid_equal(&e->data, &dir->data)) {
+    if (dir && !ulid_is_zero(&e->data) && !ulid_equal(&e->data, &dir->lineage)) {
         if (e->state && !starts_empty) {
             ret->why = bytes_str("its data are not here, but others");
             return "state is looked for where it is not";
         }
         dir->retained = true;
-        ret->aside = dir->data;
+        ret->aside = dir->lineage;
         dir = NULL;
     }
     if (!dir) {
-        if (e->state && !ulid_is_zero(&e->data) && lineage_of(dirs, &e->data)->writes > 0)
+        if (e->state && !ulid_is_zero(&e->data) && find_or_add_lineage(dirs, &e->data)->writes > 0)
             violation = "state is looked for where it is not";
         else if (e->state && starts_empty)
             violation = "a slot starts without the state that it had";
         dir = add_dir(dirs, host, slot, e->anew ? &e->data : &e->instance);
     }
-    struct lineage *l = lineage_of(dirs, &dir->data);
+    struct lineage *l = find_or_add_lineage(dirs, &dir->lineage);
 
     if (dir->writes < l->writes)
         violation = "an older copy of data takes the place of a newer one";
     dir->writes = ++l->writes;
-    ret->data = dir->data;
+    ret->data = dir->lineage;
     return violation;
 }
 
@@ -123,20 +123,20 @@ bool sim_data_dirs_move(struct sim_data_dirs *dirs, uint32_t from, uint32_t to,
 {
     char slot[160];
 
-    name_slot(slot, e->service, e->slot);
+    format_slot_name(slot, e->service, e->slot);
     struct sim_dir *source = find_dir(dirs, from, slot), *target = find_dir(dirs, to, slot);
 
     if (!source)
         return false;
     uint64_t writes = source->writes;
 
-    if (target && ulid_equal(&target->data, &e->data)) {
+    if (target && ulid_equal(&target->lineage, &e->data)) {
         target->writes = writes;
         return true;
     }
     if (target) {
         target->retained = true;
-        *ret_retained = target->data;
+        *ret_retained = target->lineage;
     }
     add_dir(dirs, to, slot, &e->data)->writes = writes;
     return true;
@@ -147,9 +147,9 @@ void sim_data_dirs_remove(struct sim_data_dirs *dirs, uint32_t host,
 {
     char slot[160];
 
-    name_slot(slot, e->service, e->slot);
+    format_slot_name(slot, e->service, e->slot);
     for (size_t i = dirs->count; i-- > 0;) {
-        if (dirs->items[i].host == host && ulid_equal(&dirs->items[i].data, &e->data) &&
+        if (dirs->items[i].host == host && ulid_equal(&dirs->items[i].lineage, &e->data) &&
             !strcmp(dirs->items[i].slot, slot))
             dirs->items[i] = dirs->items[--dirs->count];
     }

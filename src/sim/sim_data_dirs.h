@@ -18,8 +18,8 @@ void sim_data_dirs_free(struct sim_data_dirs *dirs);
 
 /* Call when an instance starts on a host. Fills in the data fields of *ret, and `why` if it cannot start. Returns
  * NULL, or the data invariant that the start violates. */
-const char *sim_data_dirs_start(struct sim_data_dirs *dirs, uint32_t host,
-                                const struct effect_start *e, struct event_started *ret);
+const char *sim_data_dirs_on_start(struct sim_data_dirs *dirs, uint32_t host,
+                                   const struct effect_start *e, struct event_started *ret);
 
 /* Copies a slot's data from `from` to `to`, as the last pass of EFFECT_MOVE_DATA does. Returns false if `from` has
  * no data. */

@@ -37,7 +37,7 @@ void sim_jobs_free(struct sim_jobs *j)
     mem_free(j);
 }
 
-const struct service_spec *sim_jobs_specs(struct sim_jobs *j, struct rng *rng)
+const struct service_spec *sim_jobs_make_specs(struct sim_jobs *j, struct rng *rng)
 {
     static const struct bytes program = {(const uint8_t *)PROCS_EXITS, sizeof(PROCS_EXITS) - 1};
     for (uint32_t i = 0; i < SIM_JOBS_N; i++) {
@@ -57,8 +57,8 @@ const struct service_spec *sim_jobs_specs(struct sim_jobs *j, struct rng *rng)
     return j->specs;
 }
 
-void sim_jobs_start(struct site_world *w, uint32_t host, const struct effect_start *e,
-                    kith_time now_us)
+void sim_jobs_on_start(struct site_world *w, uint32_t host, const struct effect_start *e,
+                       kith_time now_us)
 {
     struct sim_jobs *j = w->jobs;
     const struct run *before =
@@ -94,7 +94,7 @@ bool sim_jobs_ran_since(const struct sim_jobs *j, kith_time since_us, struct buf
     return true;
 }
 
-uint64_t sim_jobs_runs(const struct sim_jobs *j)
+uint64_t sim_jobs_run_count(const struct sim_jobs *j)
 {
     return j ? j->runs_n : 0;
 }

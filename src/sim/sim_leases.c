@@ -16,7 +16,7 @@ struct fence { /* a slot's last fencing number */
 struct sim_leases {
     struct fence *fences;
     size_t fences_n;
-    kith_time disturbed_us;
+    kith_time last_fault_us;
 };
 
 struct sim_leases *sim_leases_new(void)
@@ -41,7 +41,7 @@ static enum partition policy_of(size_t i)
     return policies[i % 4];
 }
 
-void sim_leases_use(struct service_spec *specs, size_t n)
+void sim_leases_assign_modes(struct service_spec *specs, size_t n)
 {
     for (size_t i = 0; i < n; i++)
         specs[i].partition = policy_of(i);
@@ -53,10 +53,10 @@ static enum partition partition_of(struct bytes service)
     return service.len == 2 ? policy_of((size_t)(service.data[1] - '0')) : PARTITION_AVAILABLE;
 }
 
-void sim_leases_disturbed(struct site_world *w, kith_time now_us)
+void sim_leases_on_fault(struct site_world *w, kith_time now_us)
 {
     if (w->leases)
-        w->leases->disturbed_us = now_us;
+        w->leases->last_fault_us = now_us;
 }
 
 /* ---- starts ---- */
@@ -89,7 +89,8 @@ static void check_fence(struct site_world *w, uint32_t host, const char *slot, u
 }
 
 /* Returns another host with a live process of this slot, or sites_n if there is none. */
-static uint32_t other_host(struct site_world *w, uint32_t host, const char *slot, kith_time now_us)
+static uint32_t find_other_holder(struct site_world *w, uint32_t host, const char *slot,
+                                  kith_time now_us)
 {
     uint32_t i = 0;
     while (i < w->sites_n &&
@@ -98,15 +99,15 @@ static uint32_t other_host(struct site_world *w, uint32_t host, const char *slot
     return i;
 }
 
-void sim_leases_start(struct site_world *w, uint32_t host, const struct effect_start *e,
-                      kith_time now_us)
+void sim_leases_on_start(struct site_world *w, uint32_t host, const struct effect_start *e,
+                         kith_time now_us)
 {
     enum partition policy = partition_of(e->service);
     struct buf slot = {0};
     if (!w->leases || policy == PARTITION_AVAILABLE)
         return;
-    sim_procs_name(&slot, e);
-    uint32_t other = other_host(w, host, buf_cstr(&slot), now_us);
+    sim_procs_print_slot(&slot, e);
+    uint32_t other = find_other_holder(w, host, buf_cstr(&slot), now_us);
     if (other < w->sites_n && (policy == PARTITION_QUORUM || !site_can_reach(w, host, other)))
         check_violation(w->check, host, now_us, "%s starts while it lives on host %u",
                         buf_cstr(&slot), other + 1);
@@ -134,7 +135,7 @@ static bool is_declared_dead(const struct site_world *w, uint32_t host)
 }
 
 /* Returns the newest voter set that any running host has; n is 0 if there is none. */
-static struct voters newest_set(const struct site_world *w)
+static struct voters newest_voter_set(const struct site_world *w)
 {
     struct voters newest = {0};
     uint64_t major = 0;
@@ -146,14 +147,14 @@ static struct voters newest_set(const struct site_world *w)
         if (!row || row->version.major <= major)
             continue;
         major = row->version.major;
-        voters_row(&newest, row);
+        voters_on_row(&newest, row);
     }
     return newest;
 }
 
 bool sim_leases_can_spare(const struct site_world *w, uint32_t host)
 {
-    struct voters set = newest_set(w);
+    struct voters set = newest_voter_set(w);
     uint32_t left = 0;
     for (uint32_t i = 0; i < w->sites_n; i++)
         left += i != host && voters_find(&set, site_node(w->sites[i])) < set.n;
@@ -163,7 +164,7 @@ bool sim_leases_can_spare(const struct site_world *w, uint32_t host)
 /* Returns whether the hosts that `host` reaches all reach each other, and include a majority of the voters. */
 static bool has_majority(const struct site_world *w, uint32_t host)
 {
-    struct voters set = newest_set(w);
+    struct voters set = newest_voter_set(w);
     uint32_t count = 0;
     for (uint32_t i = 0; i < w->sites_n; i++) {
         if (!is_working(w, i) || !site_can_reach(w, host, i))
@@ -178,11 +179,11 @@ static bool has_majority(const struct site_world *w, uint32_t host)
     return 2 * count > (set.n ? set.n : w->sites_n);
 }
 
-void sim_leases_lapsed(struct site_world *w, uint32_t host, const struct ulid *instance,
-                       kith_time now_us)
+void sim_leases_on_expiry(struct site_world *w, uint32_t host, const struct ulid *instance,
+                          kith_time now_us)
 {
-    if (w->leases && now_us >= w->leases->disturbed_us + LEASES_CALM && is_working(w, host) &&
-        has_majority(w, host))
+    if (w->leases && now_us >= w->leases->last_fault_us + LEASES_QUIET_TIME &&
+        is_working(w, host) && has_majority(w, host))
         check_violation(w->check, host, now_us,
                         "%s loses its lease, though its host could have renewed it",
                         ulid_text(instance).s);

@@ -92,7 +92,7 @@ struct sim_load *sim_load_new(struct site_world *w, bool versions)
     for (size_t i = 0; i < l->specs_n; i++)
         make_spec(l, i);
     if (w->leases)
-        sim_leases_use(l->specs, l->specs_n);
+        sim_leases_assign_modes(l->specs, l->specs_n);
     ulid_next(&l->ulids, &l->id, SITE_WALL_START, w->rng);
     ulid_next(&l->ulids, &l->boot, SITE_WALL_START, w->rng);
     return l;
@@ -104,7 +104,7 @@ void sim_load_free(struct sim_load *l)
     mem_free(l);
 }
 
-void sim_load_use(struct sim_load *l, const struct service_spec *specs, size_t n)
+void sim_load_set_specs(struct sim_load *l, const struct service_spec *specs, size_t n)
 {
     l->versions = false;
     l->specs_n = n;
@@ -123,12 +123,12 @@ bool sim_load_is_applied(const struct sim_load *l)
     return l->applied;
 }
 
-uint64_t sim_load_sent(const struct sim_load *l)
+uint64_t sim_load_sent_count(const struct sim_load *l)
 {
     return l->sent;
 }
 
-uint64_t sim_load_failed(const struct sim_load *l)
+uint64_t sim_load_failed_count(const struct sim_load *l)
 {
     return l->failed;
 }
@@ -139,7 +139,7 @@ static struct site *pick_working_site(struct sim_load *l)
     for (uint32_t i = 0; i < l->w->sites_n; i++) {
         struct site *s = l->w->sites[(start + i) % l->w->sites_n];
         kith_time until;
-        if (site_is_running(s) && !site_paused(s, &until))
+        if (site_is_running(s) && !site_is_paused(s, &until))
             return s;
     }
     return NULL;
@@ -161,7 +161,7 @@ static void send_request(struct sim_load *l, struct site *to, enum wire_kind kin
     struct buf frame = {0};
     frame_pack(&frame, &envelope, payload);
     l->sent++;
-    site_request(to, l->seq, buf_bytes(&frame), now_us);
+    site_deliver_request(to, l->seq, buf_bytes(&frame), now_us);
     buf_deinit(&frame);
 }
 
@@ -169,7 +169,7 @@ static void send_apply(struct sim_load *l, struct site *to, size_t from, size_t 
 {
     struct buf payload = {0};
     struct apply apply = {.specs = &l->specs[from], .specs_n = (uint32_t)n};
-    ulid_next(&l->ulids, &apply.id, site_wall(to, now_us), l->w->rng);
+    ulid_next(&l->ulids, &apply.id, site_wall_us(to, now_us), l->w->rng);
     apply_encode(&payload, &apply);
     send_request(l, to, WIRE_APPLY, buf_bytes(&payload), now_us);
     buf_deinit(&payload);
@@ -194,7 +194,7 @@ static void send_random_change(struct sim_load *l, struct site *to, kith_time no
     if (kind == COMMAND_KIND_MOVE)
         change.slot = bytes_str("0");
     change.cascade = change.kind == COMMAND_KIND_STOP && rng_below(rng, 2) == 0;
-    ulid_next(&l->ulids, &change.id, site_wall(to, now_us), rng);
+    ulid_next(&l->ulids, &change.id, site_wall_us(to, now_us), rng);
     change_encode(&payload, &change);
     send_request(l, to, WIRE_CHANGE, buf_bytes(&payload), now_us);
     buf_deinit(&payload);
@@ -226,16 +226,16 @@ void sim_load_write(struct sim_load *l, uint32_t host, kith_time now_us)
     struct apply apply = {.specs_n = 0};
     if (!site_is_running(to))
         return;
-    ulid_next(&l->ulids, &apply.id, site_wall(to, now_us), l->w->rng);
+    ulid_next(&l->ulids, &apply.id, site_wall_us(to, now_us), l->w->rng);
     state_storage_key(&key, TABLE_ID_COMMAND, bytes_str(STATE_NAMESPACE), ulid_bytes(&apply.id));
-    measure_write(l->w->measure, host, buf_bytes(&key), now_us);
+    measure_track_write(l->w->measure, host, buf_bytes(&key), now_us);
     apply_encode(&payload, &apply);
     send_request(l, to, WIRE_APPLY, buf_bytes(&payload), now_us);
     buf_deinit(&payload);
     buf_deinit(&key);
 }
 
-static struct site *find_host_missing(const struct sim_load *l, const struct ulid *node)
+static struct site *find_site_seeing_down(const struct sim_load *l, const struct ulid *node)
 {
     for (uint32_t i = 0; i < l->w->sites_n; i++) {
         struct site *s = l->w->sites[i];
@@ -250,23 +250,23 @@ static struct site *find_host_missing(const struct sim_load *l, const struct uli
 
 bool sim_load_forget(struct sim_load *l, const struct ulid *node, kith_time now_us)
 {
-    struct site *to = find_host_missing(l, node);
+    struct site *to = find_site_seeing_down(l, node);
     struct buf payload = {0};
     struct forget forget = {.node = bytes_str(ulid_text(node).s)};
     if (!to)
         return false;
-    ulid_next(&l->ulids, &forget.id, site_wall(to, now_us), l->w->rng);
+    ulid_next(&l->ulids, &forget.id, site_wall_us(to, now_us), l->w->rng);
     forget_encode(&payload, &forget);
     send_request(l, to, WIRE_FORGET, buf_bytes(&payload), now_us);
     buf_deinit(&payload);
     return true;
 }
 
-void sim_load_rules(struct sim_load *l, uint32_t host, kith_time now_us)
+void sim_load_put_alert_rules(struct sim_load *l, uint32_t host, kith_time now_us)
 {
     struct buf payload = {0};
     struct arena mem = {0};
-    struct put_alert_rules rules = sim_alerts_rules(&mem);
+    struct put_alert_rules rules = sim_alerts_make_rules(&mem);
     if (site_is_running(l->w->sites[host])) {
         put_alert_rules_encode(&payload, &rules);
         send_request(l, l->w->sites[host], WIRE_PUT_ALERT_RULES, buf_bytes(&payload), now_us);
@@ -275,7 +275,8 @@ void sim_load_rules(struct sim_load *l, uint32_t host, kith_time now_us)
     arena_deinit(&mem);
 }
 
-void sim_load_reply(void *load, uint32_t host, uint64_t route, struct bytes frame, kith_time now_us)
+void sim_load_on_reply(void *load, uint32_t host, uint64_t route, struct bytes frame,
+                       kith_time now_us)
 {
     struct sim_load *l = load;
     struct frame f;

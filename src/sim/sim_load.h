@@ -18,18 +18,18 @@ void sim_load_free(struct sim_load *l);
  * one at random. */
 void sim_load_act(struct sim_load *l, bool first, kith_time now_us);
 /* Replaces the operator's own specifications, for example with a scenario's. Copies them. */
-void sim_load_use(struct sim_load *l, const struct service_spec *specs, size_t n);
+void sim_load_set_specs(struct sim_load *l, const struct service_spec *specs, size_t n);
 /* Makes one measurable write at this host: an invalid request, which is recorded as rejected. So one command and two
  * rows of its history are replicated in one payload, and no host acts on them. */
 void sim_load_write(struct sim_load *l, uint32_t host, kith_time now_us);
 /* Sends `forget` for `node` to a host that does not consider it alive. Returns false if there is no such host. */
 bool sim_load_forget(struct sim_load *l, const struct ulid *node, kith_time now_us);
 /* Applies the alert rules of sim_alerts.h through this host. */
-void sim_load_rules(struct sim_load *l, uint32_t host, kith_time now_us);
-void sim_load_reply(void *load, uint32_t host, uint64_t route, struct bytes frame,
-                    kith_time now_us);
+void sim_load_put_alert_rules(struct sim_load *l, uint32_t host, kith_time now_us);
+void sim_load_on_reply(void *load, uint32_t host, uint64_t route, struct bytes frame,
+                       kith_time now_us);
 bool sim_load_is_applied(const struct sim_load *l); /* a host has acknowledged the services */
-uint64_t sim_load_sent(const struct sim_load *l);
-uint64_t sim_load_failed(const struct sim_load *l);
+uint64_t sim_load_sent_count(const struct sim_load *l);
+uint64_t sim_load_failed_count(const struct sim_load *l);
 
 #endif

@@ -19,7 +19,7 @@ struct proc {
     kith_time exit_us;  /* the real exit time, regardless of when the daemon learns of it */
     kith_time lease_us; /* lease expiry; 0 if it needs no lease */
     kith_time grace_us;
-    bool lapsed;
+    bool lease_expired;
     char *slot_name;            /* SERVICE/SLOT */
     struct ulid data, retained; /* reported in EVENT_STARTED */
     struct bound_port *ports;   /* names are borrowed from `names` */
@@ -78,8 +78,8 @@ static kith_time healthy_until(const struct proc *proc, kith_time now_us)
 
 static void remove_proc(struct sim_procs *p, struct proc *proc)
 {
-    struct past_proc *f = &p->past[p->past_n++ % PAST_MAX];
-    *f = (struct past_proc){.instance = proc->instance, .until_us = proc->ended_us};
+    struct past_proc *past = &p->past[p->past_n++ % PAST_MAX];
+    *past = (struct past_proc){.instance = proc->instance, .until_us = proc->ended_us};
     TREE_REMOVE(proc_tree, &p->tree, proc);
     p->count--;
     arena_deinit(&proc->names);
@@ -131,7 +131,7 @@ static void schedule_exit(struct sim_procs *p, struct proc *proc, kith_time at_u
     schedule_item(p, SIM_EXITED, at_us, 0, &proc->instance, proc->pid, status);
 }
 
-static bool port_used(struct sim_procs *p, uint16_t port)
+static bool is_port_used(struct sim_procs *p, uint16_t port)
 {
     struct proc *proc;
     TREE_FOREACH (proc, proc_tree, &p->tree) {
@@ -148,7 +148,7 @@ const char *sim_procs_start(struct sim_procs *p, const struct effect_start *star
                             kith_time wall_us)
 {
     for (uint32_t i = 0; i < start->ports_n; i++) {
-        if (port_used(p, start->ports[i].port))
+        if (is_port_used(p, start->ports[i].port))
             return "a port is given twice on a host";
     }
     struct proc *proc = find_proc(p, &start->instance);
@@ -164,7 +164,7 @@ const char *sim_procs_start(struct sim_procs *p, const struct effect_start *star
     proc->exit_us = KITH_NEVER;
     proc->grace_us = start->stop.grace_ms * KITH_MS;
     struct buf slot_name = {0};
-    sim_procs_name(&slot_name, start);
+    sim_procs_print_slot(&slot_name, start);
     proc->slot_name = mem_str(buf_cstr(&slot_name));
     buf_deinit(&slot_name);
     proc->pid = p->next_pid++;
@@ -190,13 +190,13 @@ const char *sim_procs_start(struct sim_procs *p, const struct effect_start *star
 
 /* The data of a SIM_CLAIMED item: the instance, then the ports that cannot be bound, 2 bytes each.
  */
-void sim_procs_claim(struct sim_procs *p, const struct effect_claim *claim, uint32_t run,
-                     kith_time now_us)
+void sim_procs_reserve_ports(struct sim_procs *p, const struct effect_claim *claim, uint32_t run,
+                             kith_time now_us)
 {
     struct buf data = {0};
     buf_append(&data, claim->instance.b, sizeof(claim->instance.b));
     for (uint32_t i = 0; i < claim->ports_n; i++) {
-        bool taken = p->port_taken || port_used(p, claim->ports[i].port);
+        bool taken = p->port_taken || is_port_used(p, claim->ports[i].port);
         if (p->port_taken)
             p->counts->n[FAULT_PORT_TAKEN]++;
         p->port_taken = false;
@@ -232,7 +232,7 @@ void sim_procs_signal(struct sim_procs *p, const struct effect_signal *signal, k
 
 /* ---- leases ---- */
 
-void sim_procs_name(struct buf *out, const struct effect_start *start)
+void sim_procs_print_slot(struct buf *out, const struct effect_start *start)
 {
     buf_printf(out, BYTES_FMT "/" BYTES_FMT, BYTES_ARG(start->service), BYTES_ARG(start->slot));
 }
@@ -247,10 +247,10 @@ const struct ulid *sim_procs_find_live(struct sim_procs *p, const char *name, ki
     return NULL;
 }
 
-void sim_procs_lease(struct sim_procs *p, const struct ulid *instance, kith_time until_us)
+void sim_procs_set_lease(struct sim_procs *p, const struct ulid *instance, kith_time until_us)
 {
     struct proc *proc = find_proc(p, instance);
-    if (!proc || !proc->alive || proc->lapsed)
+    if (!proc || !proc->alive || proc->lease_expired)
         return;
     if (!proc->lease_us)
         schedule_item(p, SIM_LEASE_EXPIRY, until_us, 0, instance, proc->pid, 0);
@@ -274,8 +274,8 @@ bool sim_procs_expire_lease(struct sim_procs *p, const struct sim_item *item)
         schedule_item(p, SIM_LEASE_EXPIRY, proc->lease_us, 0, &signal.instance, proc->pid, 0);
         return false;
     }
-    bool first = !proc->lapsed;
-    proc->lapsed = true;
+    bool first = !proc->lease_expired;
+    proc->lease_expired = true;
     if (first)
         schedule_item(p, SIM_LEASE_EXPIRY, item->at_us + proc->grace_us, 0, &signal.instance,
                       proc->pid, 0);
@@ -317,7 +317,7 @@ bool sim_procs_was_healthy(struct sim_procs *p, const struct ulid *instance, kit
     return false;
 }
 
-bool sim_procs_listens(struct sim_procs *p, uint16_t port, kith_time now_us)
+bool sim_procs_is_listening(struct sim_procs *p, uint16_t port, kith_time now_us)
 {
     struct proc *proc;
     TREE_FOREACH (proc, proc_tree, &p->tree) {
@@ -358,13 +358,14 @@ static bool fill_exited(struct proc *proc, const struct sim_item *item, struct e
         proc->ended_us = item->at_us;
     proc->exit_status = (int64_t)item->b;
     ret->kind = EVENT_EXITED;
-    ret->exited = (struct event_exited){
-        .instance = proc->instance, .exit_status = proc->exit_status, .lapsed = proc->lapsed};
+    ret->exited = (struct event_exited){.instance = proc->instance,
+                                        .exit_status = proc->exit_status,
+                                        .lapsed = proc->lease_expired};
     return true;
 }
 
-bool sim_procs_item(struct sim_procs *p, const struct sim_item *item, struct event *ret,
-                    struct arena *mem)
+bool sim_procs_make_event(struct sim_procs *p, const struct sim_item *item, struct event *ret,
+                          struct arena *mem)
 {
     struct ulid instance;
     memcpy(&instance, item->data.data, sizeof(instance));
@@ -400,7 +401,7 @@ bool sim_procs_item(struct sim_procs *p, const struct sim_item *item, struct eve
 
 bool sim_procs_fail_one(struct sim_procs *p, bool unhealthy, kith_time now_us)
 {
-    size_t alive = sim_procs_running(p);
+    size_t alive = sim_procs_count_running(p);
     if (alive == 0)
         return false;
     size_t pick = rng_below(p->rng, alive);
@@ -429,7 +430,7 @@ void sim_procs_take_port(struct sim_procs *p)
     p->port_taken = true;
 }
 
-size_t sim_procs_running(const struct sim_procs *p)
+size_t sim_procs_count_running(const struct sim_procs *p)
 {
     size_t n = 0;
     struct proc *proc;
@@ -438,7 +439,7 @@ size_t sim_procs_running(const struct sim_procs *p)
     return n;
 }
 
-void sim_procs_found(struct sim_procs *p, struct event_start *ret, struct arena *mem)
+void sim_procs_list_found(struct sim_procs *p, struct event_start *ret, struct arena *mem)
 {
     struct found_instance *found = arena_array(mem, p->count + 1, sizeof(*found));
     uint32_t n = 0;
@@ -451,7 +452,7 @@ void sim_procs_found(struct sim_procs *p, struct event_start *ret, struct arena 
                                              .running = proc->alive,
                                              .pid = proc->alive ? proc->pid : 0,
                                              .exit_status = proc->exit_status,
-                                             .lapsed = proc->lapsed,
+                                             .lapsed = proc->lease_expired,
                                              .started_ms = proc->started_ms,
                                              .told = proc->alive && proc->exiting,
                                              .ports = proc->ports,

@@ -26,13 +26,13 @@ void sim_procs_free(struct sim_procs *p);
 const char *sim_procs_start(struct sim_procs *p, const struct effect_start *start,
                             const struct event_started *data /* sim/sim_data_dirs.h */,
                             uint32_t run, kith_time now_us, kith_time wall_us);
-void sim_procs_claim(struct sim_procs *p, const struct effect_claim *claim, uint32_t run,
-                     kith_time now_us);
+void sim_procs_reserve_ports(struct sim_procs *p, const struct effect_claim *claim, uint32_t run,
+                             kith_time now_us);
 void sim_procs_signal(struct sim_procs *p, const struct effect_signal *signal, kith_time now_us);
 void sim_procs_check(struct sim_procs *p, const struct effect_check *check, uint32_t run,
                      kith_time now_us);
 /* Field `b` of a SIM_CHECKED item. */
-enum procs_check { PROCS_BAD, PROCS_GOOD, PROCS_REFUSED, PROCS_SILENT };
+enum procs_check { PROCS_BAD, PROCS_GOOD, PROCS_REFUSED, PROCS_TIMEOUT };
 
 /* Returns whether the process has been healthy since `from_us`, and was not signalled to stop. */
 bool sim_procs_is_healthy(struct sim_procs *p, const struct ulid *instance, kith_time from_us,
@@ -40,22 +40,22 @@ bool sim_procs_is_healthy(struct sim_procs *p, const struct ulid *instance, kith
 /* Returns whether the process was still healthy at `from_us` or later, even if it has exited since. */
 bool sim_procs_was_healthy(struct sim_procs *p, const struct ulid *instance, kith_time from_us,
                            kith_time now_us);
-bool sim_procs_listens(struct sim_procs *p, uint16_t port, kith_time now_us);
+bool sim_procs_is_listening(struct sim_procs *p, uint16_t port, kith_time now_us);
 void sim_procs_clean(struct sim_procs *p, const struct ulid *instance);
 
 /* Converts SIM_STARTED, SIM_CLAIMED, SIM_EXITED or SIM_CHECKED into the event for the daemon, with lists in `mem`.
  * Returns false if the item is stale. */
-bool sim_procs_item(struct sim_procs *p, const struct sim_item *item, struct event *ret,
-                    struct arena *mem);
+bool sim_procs_make_event(struct sim_procs *p, const struct sim_item *item, struct event *ret,
+                          struct arena *mem);
 
 /* Appends SERVICE/SLOT, the name that sim_procs_find_live() takes. */
-void sim_procs_name(struct buf *out, const struct effect_start *start);
+void sim_procs_print_slot(struct buf *out, const struct effect_start *start);
 /* Returns the instance of a live process of this slot, or NULL. Uses the real exit time, even if the daemon learns
  * of it later. */
 const struct ulid *sim_procs_find_live(struct sim_procs *p, const char *name, kith_time now_us);
 
 /* Sets the time at which the process is stopped, whether or not its daemon is running. */
-void sim_procs_lease(struct sim_procs *p, const struct ulid *instance, kith_time until_us);
+void sim_procs_set_lease(struct sim_procs *p, const struct ulid *instance, kith_time until_us);
 /* Handles SIM_LEASE_EXPIRY. Returns true when the process is first signalled because its lease expired. */
 bool sim_procs_expire_lease(struct sim_procs *p, const struct sim_item *item);
 /* Returns whether the process's lease expires by `by_us`. */
@@ -67,10 +67,10 @@ void sim_procs_power_off(struct sim_procs *p, kith_time now_us);
 bool sim_procs_fail_one(struct sim_procs *p, bool unhealthy, kith_time now_us);
 /* Simulates another program binding a port: the next port reservation fails once. */
 void sim_procs_take_port(struct sim_procs *p);
-size_t sim_procs_running(const struct sim_procs *p);
+size_t sim_procs_count_running(const struct sim_procs *p);
 
 /* Lists the processes that a starting daemon finds. One that ignored its stop signal counts as running normally
  * again, because the new daemon does not know of the signal. */
-void sim_procs_found(struct sim_procs *p, struct event_start *ret, struct arena *mem);
+void sim_procs_list_found(struct sim_procs *p, struct event_start *ret, struct arena *mem);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "lib/base/mem.h"
 
-#define QUEUE_FIRST 256
+#define INITIAL_CAPACITY 256
 
 void sim_queue_deinit(struct sim_queue *q)
 {
@@ -22,7 +22,7 @@ static bool is_earlier(const struct sim_heap_entry *a, const struct sim_heap_ent
 static void grow_queue(struct sim_queue *q)
 {
     size_t old_cap = q->cap;
-    q->cap = old_cap ? old_cap * 2 : QUEUE_FIRST;
+    q->cap = old_cap ? old_cap * 2 : INITIAL_CAPACITY;
     q->heap = mem_grow(q->heap, q->cap, sizeof(*q->heap));
     q->items = mem_grow(q->items, q->cap, sizeof(*q->items));
     for (size_t i = old_cap; i < q->cap; i++)
@@ -35,10 +35,10 @@ void sim_queue_add(struct sim_queue *q, const struct sim_item *item)
         grow_queue(q);
     struct sim_heap_entry new = {
         .at_us = item->at_us, .order = q->order++, .index = q->heap[q->count].index};
-    struct sim_item *kept = &q->items[new.index];
-    *kept = *item;
-    kept->order = new.order;
-    kept->data.data = mem_copy(item->data.data, item->data.len);
+    struct sim_item *copy = &q->items[new.index];
+    *copy = *item;
+    copy->order = new.order;
+    copy->data.data = mem_copy(item->data.data, item->data.len);
     size_t i = q->count++;
     while (i > 0 && is_earlier(&new, &q->heap[(i - 1) / 2])) {
         q->heap[i] = q->heap[(i - 1) / 2];

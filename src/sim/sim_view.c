@@ -69,8 +69,8 @@ static bool is_responding(const struct state *state, const struct members *membe
     return responds;
 }
 
-size_t sim_view_healthy(const struct state *state, const struct members *members,
-                        const struct ulid *self, struct ulid **ret, struct arena *mem)
+size_t sim_view_list_healthy(const struct state *state, const struct members *members,
+                             const struct ulid *self, struct ulid **ret, struct arena *mem)
 {
     const struct bytes all = {0};
     const struct row *row;
@@ -102,8 +102,9 @@ static const struct row *spec_of(const struct state *state, const struct ulid *s
 }
 
 /* Lists the ids of a specification's dependencies. Unknown names are omitted, and set *missing. */
-static size_t needs_of(const struct state *state, const struct ulid *service,
-                       const struct ulid *spec, struct ulid *ret, size_t max, bool *missing)
+static size_t list_dependencies(const struct state *state, const struct ulid *service,
+                                const struct ulid *spec, struct ulid *ret, size_t max,
+                                bool *missing)
 {
     struct arena mem = {0};
     struct wire_error err;
@@ -125,8 +126,8 @@ static size_t needs_of(const struct state *state, const struct ulid *service,
     return n;
 }
 
-size_t sim_view_needs(const struct state *state, const struct ulid *node,
-                      const struct ulid *instance, struct ulid *ret, size_t max)
+size_t sim_view_list_needs(const struct state *state, const struct ulid *node,
+                           const struct ulid *instance, struct ulid *ret, size_t max)
 {
     uint8_t key[32];
     memcpy(key, node->b, 16);
@@ -138,7 +139,7 @@ size_t sim_view_needs(const struct state *state, const struct ulid *node,
     bool missing;
     size_t n = 0;
     if (row && instance_row_decode(&i, row->value, &mem, &err) == 0)
-        n = needs_of(state, &i.service, &i.spec, ret, max, &missing);
+        n = list_dependencies(state, &i.service, &i.spec, ret, max, &missing);
     arena_deinit(&mem);
     return n;
 }
@@ -162,7 +163,7 @@ static void mark_can_run(const struct state *state, struct sim_view_service *lis
         for (size_t i = 0; i < n; i++) {
             struct ulid needs[64];
             bool missing;
-            size_t count = needs_of(state, &list[i].id, &specs[i], needs, 64, &missing);
+            size_t count = list_dependencies(state, &list[i].id, &specs[i], needs, 64, &missing);
             bool can = list[i].desired == DESIRED_RUNNING && list[i].count > 0 && !missing;
             for (size_t k = 0; can && k < count; k++) {
                 const struct sim_view_service *need = find_service(list, n, &needs[k]);
@@ -184,11 +185,11 @@ static uint32_t desired_count(const struct state *state, const struct members *m
     if (row)
         count_row_decode(&count, row->value, &mem, &err);
     arena_deinit(&mem);
-    return count.every_host ? (uint32_t)members_alive(members) : count.count;
+    return count.every_host ? (uint32_t)members_alive_count(members) : count.count;
 }
 
-size_t sim_view_services(const struct state *state, const struct members *members,
-                         struct sim_view_service **ret, struct arena *mem)
+size_t sim_view_list_services(const struct state *state, const struct members *members,
+                              struct sim_view_service **ret, struct arena *mem)
 {
     size_t n = 0, max = 0;
     struct wire_error err;
@@ -258,7 +259,8 @@ static bool is_moving_away(const struct state *state, const struct ulid *node,
 }
 
 /* Returns whether the version is marked bad, so that the previous one runs instead. */
-static bool is_bad(const struct state *state, const struct ulid *service, const struct ulid *spec)
+static bool is_bad_version(const struct state *state, const struct ulid *service,
+                           const struct ulid *spec)
 {
     struct ulid key[2] = {*service, *spec};
     const struct row *row = state_get(state, TABLE_ID_VERSION, bytes_of(key, sizeof(key)));
@@ -283,21 +285,22 @@ static bool is_stop_expected(const struct state *state, const struct ulid *node,
                  !ulid_equal(&name.service, &i->service);
     row = state_get(state, TABLE_ID_MEMBER, ulid_bytes(node));
     bool left = row && member_row_decode(&member, row->value, &mem, &err) == 0 && member.left;
-    bool values =
+    bool new_endpoints =
         bytes_equal_str(i->reason, "restarts with new endpoints") && uses_endpoints(state, i);
     arena_deinit(&mem);
     /* The service is being removed: its specification's deletion has already arrived. */
     bool removed = spec_of(state, &i->service, &s->spec) == NULL;
-    return alias || left || values || removed || i->given_up || is_moving_away(state, node, i) ||
-           s->desired != DESIRED_RUNNING || !ulid_equal(&i->spec, &s->spec) ||
-           is_bad(state, &i->service, &s->spec) || i->restart_stamp != s->restart_stamp ||
+    return alias || left || new_endpoints || removed || i->given_up ||
+           is_moving_away(state, node, i) || s->desired != DESIRED_RUNNING ||
+           !ulid_equal(&i->spec, &s->spec) || is_bad_version(state, &i->service, &s->spec) ||
+           i->restart_stamp != s->restart_stamp ||
            state_get(state, TABLE_ID_CLUSTER, bytes_str("halt")) != NULL;
 }
 
-static void list_others(const struct state *state, const struct members *members,
-                        const struct ulid *self, const struct ulid *instance,
-                        const struct instance_row *own, struct sim_view_stop *ret,
-                        struct arena *mem)
+static void list_siblings(const struct state *state, const struct members *members,
+                          const struct ulid *self, const struct ulid *instance,
+                          const struct instance_row *own, struct sim_view_stop *ret,
+                          struct arena *mem)
 {
     const struct bytes all = {0};
     const struct row *row;
@@ -349,11 +352,11 @@ bool sim_view_describe_stop(const struct state *state, const struct members *mem
     ret->slot = i.slot.len == 4 ? i.slot.data[3] : 0; /* simulated services are small */
     ret->started_ms = i.started_ms;
     ret->expected = ret->expected || i.slot.len != 4 || ret->slot >= ret->count;
-    list_others(state, members, node, instance, &i, ret, mem);
+    list_siblings(state, members, node, instance, &i, ret, mem);
     return true;
 }
 
-bool sim_view_forgotten(const struct state *state, struct bytes key, uint64_t incarnation)
+bool sim_view_is_forgotten(const struct state *state, struct bytes key, uint64_t incarnation)
 {
     struct verdict_row verdict;
     struct wire_error err;

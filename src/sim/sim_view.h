@@ -18,21 +18,21 @@ struct sim_view_service {
 };
 
 /* Lists the services by id, in `mem`. Returns their number. */
-size_t sim_view_services(const struct state *state, const struct members *members,
-                         struct sim_view_service **ret, struct arena *mem);
+size_t sim_view_list_services(const struct state *state, const struct members *members,
+                              struct sim_view_service **ret, struct arena *mem);
 
 /* Lists, in `mem`, the distinct services with a healthy instance on a live or still responding host. `self` counts
  * as alive even while other hosts consider it dead. */
-size_t sim_view_healthy(const struct state *state, const struct members *members,
-                        const struct ulid *self, struct ulid **ret, struct arena *mem);
+size_t sim_view_list_healthy(const struct state *state, const struct members *members,
+                             const struct ulid *self, struct ulid **ret, struct arena *mem);
 
 /* Lists the dependencies of an instance of `node`, according to the specification that it starts from. */
-size_t sim_view_needs(const struct state *state, const struct ulid *node,
-                      const struct ulid *instance, struct ulid *ret, size_t max);
+size_t sim_view_list_needs(const struct state *state, const struct ulid *node,
+                           const struct ulid *instance, struct ulid *ret, size_t max);
 
 /* Returns whether this host knows that the owner of a row with this key and incarnation was forgotten, so that the
  * row may be removed. */
-bool sim_view_forgotten(const struct state *state, struct bytes key, uint64_t incarnation);
+bool sim_view_is_forgotten(const struct state *state, struct bytes key, uint64_t incarnation);
 
 /* Another instance of the same service. */
 struct sim_view_sibling {

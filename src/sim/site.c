@@ -32,7 +32,7 @@ struct site {
     struct disk *disk;
     struct sim_procs *procs;
     struct peer *peer;
-    uint32_t run;
+    uint32_t generation;
     struct ulid boot; /* boot id of the current run */
     bool paused;
     kith_time paused_until_us;
@@ -54,7 +54,7 @@ struct start_lists {
 
 #define MILLION 1000000
 
-kith_time site_wall(const struct site *s, kith_time now_us)
+kith_time site_wall_us(const struct site *s, kith_time now_us)
 {
     return SITE_WALL_START + now_us + s->wall_offset_us;
 }
@@ -149,7 +149,7 @@ static void site_make_start(struct site *s, struct event *ret, struct start_list
         .port_high = 20200,
         .sign_public = s->sign.public_key,
         .version = bytes_str("sim"),
-        .tombstones_us = w->warm ? 0 : SITE_TOMBSTONES,
+        .tombstones_us = w->warm ? 0 : SITE_TOMBSTONE_GC,
         .vote_away_us = w->replaces || w->churn ? SITE_VOTE_AWAY : 0,
     };
     memcpy(ret->start.sign_secret, s->sign.secret, sizeof(ret->start.sign_secret));
@@ -180,9 +180,9 @@ void site_initial_member_row(struct site *s, struct buf *ret_key, struct buf *re
     struct start_lists lists;
     struct effects effects = {0};
     struct peer *peer = peer_new(s->w->contents);
-    ulid_next(&s->ulids, &s->boot, site_wall(s, 0), s->w->rng);
+    ulid_next(&s->ulids, &s->boot, site_wall_us(s, 0), s->w->rng);
     site_make_start(s, &event, &lists);
-    event.wall_us = site_wall(s, 0);
+    event.wall_us = site_wall_us(s, 0);
     struct event active = {.kind = EVENT_TIME, .wall_us = event.wall_us};
     if (peer_step(peer, &event, &effects) != 0 || peer_step(peer, &active, &effects) != 0)
         check_violation(s->w->check, s->index, 0, "peer_step failed");
@@ -217,7 +217,7 @@ bool site_can_reach(const struct site_world *w, uint32_t a, uint32_t b)
                        !y->rx_blocked && !y->tx_blocked));
 }
 
-static uint32_t host_at(const struct site_world *w, struct bytes addr)
+static uint32_t find_host_by_addr(const struct site_world *w, struct bytes addr)
 {
     uint32_t i = 0;
 
@@ -231,19 +231,19 @@ static void probe_port(struct site_world *w, uint32_t from, const struct effect_
                        uint32_t run, kith_time now_us)
 {
     static const struct ulid no_instance;
-    uint32_t to = host_at(w, check->addr);
+    uint32_t to = find_host_by_addr(w, check->addr);
     struct sim_item item = {.at_us = now_us + check->timeout_ms * KITH_MS,
                             .kind = SIM_CHECKED,
                             .host = from,
                             .run = run,
                             .a = check->number,
-                            .b = PROCS_SILENT,
+                            .b = PROCS_TIMEOUT,
                             .data = ulid_bytes(&no_instance)};
 
     if (to < w->sites_n && site_can_reach(w, from, to)) {
         bool listens = check->port == PORT_CLIENT
                            ? net_host(w->net, to)->listens
-                           : sim_procs_listens(site_procs(w->sites[to]), check->port, now_us);
+                           : sim_procs_is_listening(site_procs(w->sites[to]), check->port, now_us);
 
         item.at_us = now_us + 2 * net_one_way_us(w->net, from, to);
         item.b = listens ? PROCS_GOOD : PROCS_REFUSED;
@@ -260,8 +260,8 @@ static void provision_host(struct site *s)
     struct key32 seed;
     ulid_next(&s->ulids, &s->node, SITE_WALL_START, w->rng);
     rng_bytes(w->rng, seed.b, sizeof(seed.b));
-    keys_sign_pair(&s->sign, &seed);
-    keys_curve_pair(&s->curve, &s->sign);
+    keys_make_sign_pair(&s->sign, &seed);
+    keys_make_curve_pair(&s->curve, &s->sign);
     s->disk = disk_new(s->index, w->disks, w->rng, w->queue, w->counts);
     s->procs = sim_procs_new(s->index, w->rng, w->queue, w->counts);
     s->wall_offset_us = rng_between(w->rng, -300 * KITH_MS, 300 * KITH_MS);
@@ -277,10 +277,10 @@ void site_replace(struct site *s, kith_time now_us)
     w->gone[w->gone_n++] = s->node;
     disk_free(s->disk);
     sim_procs_free(s->procs);
-    check_dropped(w->check, s->index, now_us, /* gone= */ true);
+    check_on_data_dropped(w->check, s->index, now_us, /* gone= */ true);
     provision_host(s);
-    check_host(w->check, s->index, &s->node);
-    measure_host(w->measure, s->index, &s->node);
+    check_set_node(w->check, s->index, &s->node);
+    measure_set_node(w->measure, s->index, &s->node);
 }
 
 void site_set_founder(struct site *s, bool founder)
@@ -303,8 +303,8 @@ struct site *site_new(struct site_world *w, uint32_t index)
                  ports[i % 3]);
     net_set_address(w->net, index, bytes_str(s->host));
     provision_host(s);
-    check_host(w->check, index, &s->node);
-    measure_host(w->measure, index, &s->node);
+    check_set_node(w->check, index, &s->node);
+    measure_set_node(w->measure, index, &s->node);
     return s;
 }
 
@@ -328,15 +328,15 @@ bool site_is_working(const struct site *s)
     return s->peer && !s->paused;
 }
 
-bool site_paused(const struct site *s, kith_time *ret_until_us)
+bool site_is_paused(const struct site *s, kith_time *ret_until_us)
 {
     *ret_until_us = s->paused_until_us;
     return s->paused;
 }
 
-uint32_t site_run(const struct site *s)
+uint32_t site_generation(const struct site *s)
 {
-    return s->run;
+    return s->generation;
 }
 
 struct disk *site_disk(struct site *s)
@@ -365,7 +365,7 @@ void site_repair(struct site *s)
     disk_set_faults(s->disk, false, false);
 }
 
-void site_pause(struct site *s, bool on, kith_time now_us, kith_time until_us)
+void site_set_paused(struct site *s, bool on, kith_time now_us, kith_time until_us)
 {
     if (on != s->paused)
         measure_set_paused(s->w->measure, s->index, on, now_us);
@@ -374,7 +374,7 @@ void site_pause(struct site *s, bool on, kith_time now_us, kith_time until_us)
     net_host(s->w->net, s->index)->paused = on;
 }
 
-void site_power(struct site *s, bool on)
+void site_set_power(struct site *s, bool on)
 {
     net_host(s->w->net, s->index)->power = on;
 }
@@ -410,21 +410,21 @@ static void trace_effect(struct site_world *w, const struct effect *e)
     }
 }
 
-static void execute_ring(struct site *s, kith_time now_us)
+static void start_listening(struct site *s, kith_time now_us)
 {
     struct net_host *h = net_host(s->w->net, s->index);
     h->listens = true;
-    net_changed(s->w->net, now_us);
+    net_on_change(s->w->net, now_us);
 }
 
 static void stop_daemon(struct site *s, kith_time now_us)
 {
-    check_crash(s->w->check, s->index, disk_crash(s->disk, false));
+    check_on_crash(s->w->check, s->index, disk_crash(s->disk, false));
     net_host(s->w->net, s->index)->listens = false;
     net_drop_host(s->w->net, s->index, false, now_us);
     peer_free(s->peer);
     s->peer = NULL;
-    s->run++;
+    s->generation++;
     measure_set_running(s->w->measure, s->index, false, now_us);
 }
 
@@ -441,7 +441,7 @@ static void execute_log_read(struct site *s, const struct effect_read_log *read,
     struct sim_item item = {.at_us = now_us + 1000,
                             .kind = SIM_LOG_READ,
                             .host = s->index,
-                            .run = s->run,
+                            .run = s->generation,
                             .a = read->request};
     sim_queue_add(s->w->queue, &item);
 }
@@ -449,17 +449,17 @@ static void execute_log_read(struct site *s, const struct effect_read_log *read,
 static void execute_start(struct site *s, const struct effect_start *e, kith_time now_us)
 {
     struct event_started data = {0};
-    const char *violation = sim_data_dirs_start(s->w->data_dirs, s->index, e, &data);
+    const char *violation = sim_data_dirs_on_start(s->w->data_dirs, s->index, e, &data);
     if (violation)
         check_violation(s->w->check, s->index, now_us, "%s: " BYTES_FMT "/" BYTES_FMT, violation,
                         BYTES_ARG(e->service), BYTES_ARG(e->slot));
-    violation = sim_procs_start(s->procs, e, &data, s->run, now_us, site_wall(s, now_us));
+    violation = sim_procs_start(s->procs, e, &data, s->generation, now_us, site_wall_us(s, now_us));
     if (violation)
         check_violation(s->w->check, s->index, now_us, "%s", violation);
-    sim_jobs_start(s->w, s->index, e, now_us);
-    sim_leases_start(s->w, s->index, e, now_us);
+    sim_jobs_on_start(s->w, s->index, e, now_us);
+    sim_leases_on_start(s->w, s->index, e, now_us);
     if (e->lease_us)
-        sim_procs_lease(s->procs, &e->instance, from_boot_time(s, e->lease_us));
+        sim_procs_set_lease(s->procs, &e->instance, from_boot_time(s, e->lease_us));
 }
 
 static void execute_move(struct site *s, const struct effect_move_data *e, kith_time now_us)
@@ -474,13 +474,13 @@ static void execute_move(struct site *s, const struct effect_move_data *e, kith_
 
     while (from < s->w->sites_n && !ulid_equal(&s->w->sites[from]->node, source))
         from++;
-    moves_begin(s->w->queue, e, from < s->w->sites_n ? from : NET_NO_HOST, s->index, s->run,
+    moves_begin(s->w->queue, e, from < s->w->sites_n ? from : NET_NO_HOST, s->index, s->generation,
                 now_us);
 }
 
 static void respond_now(struct site *s, enum sim_kind kind, kith_time now_us)
 {
-    struct sim_item item = {.at_us = now_us, .kind = kind, .host = s->index, .run = s->run};
+    struct sim_item item = {.at_us = now_us, .kind = kind, .host = s->index, .run = s->generation};
     sim_queue_add(s->w->queue, &item);
 }
 
@@ -490,10 +490,10 @@ static void schedule_restart(struct site *s, kith_time now_us)
     sim_queue_add(s->w->queue, &item);
 }
 
-static bool exit_daemon(struct site *s, bool again, kith_time now_us)
+static bool exit_daemon(struct site *s, bool restart, kith_time now_us)
 {
     stop_daemon(s, now_us);
-    if (again)
+    if (restart)
         schedule_restart(s, now_us);
     return true;
 }
@@ -501,9 +501,9 @@ static bool exit_daemon(struct site *s, bool again, kith_time now_us)
 static void execute_check(struct site *s, const struct effect_check *e, kith_time now_us)
 {
     if (ulid_is_zero(&e->instance))
-        probe_port(s->w, s->index, e, s->run, now_us);
+        probe_port(s->w, s->index, e, s->generation, now_us);
     else
-        sim_procs_check(s->procs, e, s->run, now_us);
+        sim_procs_check(s->procs, e, s->generation, now_us);
 }
 
 static void execute_signal(struct site *s, const struct effect_signal *e, kith_time now_us)
@@ -521,16 +521,16 @@ static void execute_pubsub(struct site *s, const struct effect *e, kith_time now
         net_subscribe(s->w->net, s->index, e->subscribe.uri, e->subscribe.on, now_us);
 }
 
-static void execute_on_process(struct site *s, const struct effect *e, kith_time now_us)
+static void execute_process_effect(struct site *s, const struct effect *e, kith_time now_us)
 {
     if (e->kind == EFFECT_CLAIM)
-        sim_procs_claim(s->procs, &e->claim, s->run, now_us);
+        sim_procs_reserve_ports(s->procs, &e->claim, s->generation, now_us);
     else if (e->kind == EFFECT_START)
         execute_start(s, &e->start, now_us);
     else if (e->kind == EFFECT_SIGNAL)
         execute_signal(s, &e->signal, now_us);
     else if (e->kind == EFFECT_LEASE)
-        sim_procs_lease(s->procs, &e->lease.instance, from_boot_time(s, e->lease.until_us));
+        sim_procs_set_lease(s->procs, &e->lease.instance, from_boot_time(s, e->lease.until_us));
     else
         sim_procs_clean(s->procs, &e->clean);
 }
@@ -550,17 +550,17 @@ static bool execute_effect(struct site *s, const struct effect *e, kith_time now
         execute_pubsub(s, e, now_us);
         break;
     case EFFECT_RING:
-        execute_ring(s, now_us);
+        start_listening(s, now_us);
         break;
     case EFFECT_STORE:
-        disk_store(s->disk, &e->store, s->run, now_us);
+        disk_store(s->disk, &e->store, s->generation, now_us);
         break;
     case EFFECT_CLAIM:
     case EFFECT_START:
     case EFFECT_SIGNAL:
     case EFFECT_LEASE:
     case EFFECT_CLEAN:
-        execute_on_process(s, e, now_us);
+        execute_process_effect(s, e, now_us);
         break;
     case EFFECT_CHECK:
         execute_check(s, &e->check, now_us);
@@ -582,7 +582,7 @@ static bool execute_effect(struct site *s, const struct effect *e, kith_time now
         s->w->counts->n[FAULT_REJOIN]++;
         break;
     case EFFECT_NOTIFY:
-        sim_alerts_notify(s->w, s->index, s->run, &e->notify, now_us);
+        sim_alerts_on_notify(s->w, s->index, s->generation, &e->notify, now_us);
         break;
     case EFFECT_REMEDIATE: /* no hooks or logs */
     case EFFECT_ADMIT:     /* the virtual PUB socket admits every peer */
@@ -626,7 +626,7 @@ static void schedule_wake(struct site *s, kith_time now_us)
     if (s->wake_us > now_us && s->wake_us <= at)
         return;
     s->wake_us = at;
-    struct sim_item item = {.at_us = at, .kind = SIM_WAKE, .host = s->index, .run = s->run};
+    struct sim_item item = {.at_us = at, .kind = SIM_WAKE, .host = s->index, .run = s->generation};
     sim_queue_add(s->w->queue, &item);
 }
 
@@ -660,15 +660,15 @@ static void sample_host(struct site *s, kith_time now_us)
     s->sampled_us = now_us;
     event.sample = (struct event_sample){.cpu_permille = (uint16_t)(busy % 1000),
                                          .memory_permille = (uint16_t)(busy % 700)};
-    site_event(s, &event, now_us);
+    site_deliver_event(s, &event, now_us);
     if (s->peer && sim_alerts_measure(s->w->alerts, s->index, now_us, &event))
-        site_event(s, &event, now_us);
+        site_deliver_event(s, &event, now_us);
     if (s->peer)
-        measure_loads(s->w->measure, s->index, peer_loads(s->peer), peer_state(s->peer), now_us,
-                      to_monotonic(s, now_us));
+        measure_sample_loads(s->w->measure, s->index, peer_loads(s->peer), peer_state(s->peer),
+                             now_us, to_monotonic(s, now_us));
 }
 
-void site_event(struct site *s, struct event *event, kith_time now_us)
+void site_deliver_event(struct site *s, struct event *event, kith_time now_us)
 {
     struct site_world *w = s->w;
     if (s->peer && event->kind == EVENT_TIME && now_us - s->sampled_us >= KITH_SEC)
@@ -677,18 +677,18 @@ void site_event(struct site *s, struct event *event, kith_time now_us)
         return;
     event->now_us = to_monotonic(s, now_us);
     event->boot_us = to_boot_time(s, now_us);
-    event->wall_us = site_wall(s, now_us);
+    event->wall_us = site_wall_us(s, now_us);
     effects_reset(&w->effects);
     trace_step(s, event, now_us);
     if (peer_step(s->peer, event, &w->effects) != 0)
         check_violation(w->check, s->index, now_us, "peer_step failed");
-    if (state_merged(peer_state(s->peer), STATE_FORGED) > 0)
+    if (state_merge_count(peer_state(s->peer), STATE_FORGED) > 0)
         check_violation(w->check, s->index, now_us, "takes an honest row for a forgery");
     check_step(w->check, s->index, now_us, &w->effects, peer_state(s->peer), peer_members(s->peer),
                s->disk);
     if (w->churn)
-        churn_step(w->churn, s->index, &w->effects, now_us);
-    measure_step(w->measure, s->index, &w->effects, peer_members(s->peer), now_us);
+        churn_on_step(w->churn, s->index, &w->effects, now_us);
+    measure_on_step(w->measure, s->index, &w->effects, peer_members(s->peer), now_us);
     for (size_t i = 0; i < w->effects.count; i++) {
         trace_effect(w, &w->effects.items[i]);
         if (execute_effect(s, &w->effects.items[i], now_us))
@@ -697,7 +697,8 @@ void site_event(struct site *s, struct event *event, kith_time now_us)
     schedule_wake(s, now_us);
 }
 
-void site_frame(struct site *s, const struct net_arrival *a, struct bytes frame, kith_time now_us)
+void site_deliver_frame(struct site *s, const struct net_arrival *a, struct bytes frame,
+                        kith_time now_us)
 {
     static const enum socket_role sockets[] = {SOCKET_PROBE, SOCKET_BULK, SOCKET_SUB};
     struct event event = {.kind = EVENT_FRAME};
@@ -708,18 +709,18 @@ void site_frame(struct site *s, const struct net_arrival *a, struct bytes frame,
         event.frame.from = bytes_str(s->w->sites[a->sender]->host);
     }
     if (s->peer)
-        measure_received(s->w->measure, s->index, frame, now_us);
-    site_event(s, &event, now_us);
+        measure_on_receive(s->w->measure, s->index, frame, now_us);
+    site_deliver_event(s, &event, now_us);
 }
 
-void site_request(struct site *s, uint64_t route, struct bytes frame, kith_time now_us)
+void site_deliver_request(struct site *s, uint64_t route, struct bytes frame, kith_time now_us)
 {
     struct event event = {.kind = EVENT_FRAME};
     event.frame = (struct event_frame){.socket = SOCKET_LOCAL,
                                        .route = route | SITE_OPERATOR,
                                        .from = bytes_str("local"),
                                        .frame = frame};
-    site_event(s, &event, now_us);
+    site_deliver_event(s, &event, now_us);
 }
 
 void site_boot(struct site *s, kith_time now_us)
@@ -727,16 +728,16 @@ void site_boot(struct site *s, kith_time now_us)
     struct site_world *w = s->w;
     struct start_lists lists;
     struct event event;
-    bool first = s->run == 0;
+    bool first = s->generation == 0;
     assert(!s->peer);
-    s->run++;
+    s->generation++;
     s->mono_offset_us = rng_between(w->rng, 0, 1000) * KITH_SEC;
     s->wake_us = 0;
     s->peer = peer_new(w->contents);
-    check_boot(w->check, s->index);
+    check_on_boot(w->check, s->index);
     uint64_t seed = rng_u64(w->rng);
     if (!w->warm || !first)
-        ulid_next(&s->ulids, &s->boot, site_wall(s, now_us), w->rng);
+        ulid_next(&s->ulids, &s->boot, site_wall_us(s, now_us), w->rng);
     site_make_start(s, &event, &lists);
     event.start.seed = seed;
     arena_reset(&w->mem);
@@ -746,12 +747,12 @@ void site_boot(struct site *s, kith_time now_us)
         disk_load(s->disk, &event.start, &w->mem);
     if (w->warm) {
         disk_set_base(s->disk, w->base);
-        execute_ring(s, now_us);
+        start_listening(s, now_us);
     }
-    sim_procs_found(s->procs, &event.start, &w->mem);
+    sim_procs_list_found(s->procs, &event.start, &w->mem);
     measure_set_running(w->measure, s->index, true, now_us);
-    site_event(s, &event, now_us);
-    measure_view(w->measure, s->index, peer_members(s->peer), now_us);
+    site_deliver_event(s, &event, now_us);
+    measure_record_view(w->measure, s->index, peer_members(s->peer), now_us);
 }
 
 void site_kill(struct site *s, bool power, kith_time now_us)
@@ -760,10 +761,10 @@ void site_kill(struct site *s, bool power, kith_time now_us)
     if (s->peer) {
         peer_free(s->peer);
         s->peer = NULL;
-        s->run++;
+        s->generation++;
         measure_set_running(s->w->measure, s->index, false, now_us);
     }
-    check_crash(s->w->check, s->index, disk_crash(s->disk, power));
+    check_on_crash(s->w->check, s->index, disk_crash(s->disk, power));
     h->listens = false;
     net_drop_host(s->w->net, s->index, power, now_us);
     if (power) {
@@ -771,5 +772,5 @@ void site_kill(struct site *s, bool power, kith_time now_us)
         h->power = false;
         s->booted_us = now_us;
     }
-    site_pause(s, false, now_us, 0);
+    site_set_paused(s, false, now_us, 0);
 }

@@ -19,7 +19,7 @@
 #define SITE_VOTE_AWAY (20 * KITH_SEC)
 /* The tombstone collection interval. It is longer than faults delay frames. A warm cluster uses the default instead,
  * so that its measurements reflect normal operation. */
-#define SITE_TOMBSTONES (30 * KITH_SEC)
+#define SITE_TOMBSTONE_GC (30 * KITH_SEC)
 
 struct site;
 
@@ -49,7 +49,7 @@ struct site_world {
     /* The node ids of the hosts that were replaced. */
     struct ulid *gone;
     uint32_t gone_n;
-    uint64_t pauses; /* generation of the random pauses; incrementing it cancels them */
+    uint64_t pause_generation; /* generation of the random pauses; incrementing it cancels them */
     struct fault_counts *counts;
     uint32_t sites_n;
     struct site **sites;
@@ -80,21 +80,21 @@ void site_initial_member_row(struct site *s, struct buf *ret_key, struct buf *re
 void site_boot(struct site *s, kith_time now_us); /* starts the daemon */
 /* Kills the daemon or, with `power`, the whole host. */
 void site_kill(struct site *s, bool power, kith_time now_us);
-void site_power(struct site *s, bool on);
+void site_set_power(struct site *s, bool on);
 /* Replaces a powered-off host with a new one that has the same index, address and name. */
 void site_replace(struct site *s, kith_time now_us);
 /* Sets the kind of join token that the host gets when it next loses its data. */
 void site_set_founder(struct site *s, bool founder);
-void site_pause(struct site *s, bool on, kith_time now_us, kith_time until_us);
+void site_set_paused(struct site *s, bool on, kith_time now_us, kith_time until_us);
 void site_step_clock(struct site *s, kith_time by_us);
 void site_repair(struct site *s); /* clears clock and disk faults */
 
 bool site_is_running(const struct site *s);
 bool site_is_working(const struct site *s); /* running and not paused */
-bool site_paused(const struct site *s, kith_time *ret_until_us);
+bool site_is_paused(const struct site *s, kith_time *ret_until_us);
 /* Returns a number that increases whenever the daemon starts or exits. */
-uint32_t site_run(const struct site *s);
-kith_time site_wall(const struct site *s, kith_time now_us);
+uint32_t site_generation(const struct site *s);
+kith_time site_wall_us(const struct site *s, kith_time now_us);
 struct disk *site_disk(struct site *s);
 struct sim_procs *site_procs(struct site *s);
 const struct peer *site_peer(const struct site *s); /* NULL: no daemon */
@@ -104,10 +104,11 @@ const struct ulid *site_node(const struct site *s);
 bool site_wake_is_due(struct site *s, kith_time now_us);
 
 /* Fills in the event's times, hands it to the daemon, and executes the resulting effects. */
-void site_event(struct site *s, struct event *event, kith_time now_us);
-void site_frame(struct site *s, const struct net_arrival *a, struct bytes frame, kith_time now_us);
+void site_deliver_event(struct site *s, struct event *event, kith_time now_us);
+void site_deliver_frame(struct site *s, const struct net_arrival *a, struct bytes frame,
+                        kith_time now_us);
 /* Delivers a client's frame on the daemon's local socket. */
-void site_request(struct site *s, uint64_t route, struct bytes frame, kith_time now_us);
+void site_deliver_request(struct site *s, uint64_t route, struct bytes frame, kith_time now_us);
 
 /* Returns whether both hosts have power, and no partition blocks frames between them in either direction. */
 bool site_can_reach(const struct site_world *w, uint32_t a, uint32_t b);

@@ -49,7 +49,7 @@ static uint8_t *writers_of(struct spread *s, struct bytes key)
     return added->writers;
 }
 
-void spread_write(struct spread *s, uint32_t host, struct bytes key, uint64_t token)
+void spread_on_write(struct spread *s, uint32_t host, struct bytes key, uint64_t token)
 {
     uint8_t *bits = &writers_of(s, key)[host / 8], mask = (uint8_t)(1u << host % 8);
 
@@ -60,7 +60,7 @@ void spread_write(struct spread *s, uint32_t host, struct bytes key, uint64_t to
     s->hosts[host].pending_token = token;
 }
 
-void spread_stored(struct spread *s, uint32_t host, uint64_t token, kith_time now_us)
+void spread_on_stored(struct spread *s, uint32_t host, uint64_t token, kith_time now_us)
 {
     struct spread_host *h = &s->hosts[host];
 
@@ -70,12 +70,12 @@ void spread_stored(struct spread *s, uint32_t host, uint64_t token, kith_time no
     }
 }
 
-uint32_t spread_keys(const struct spread *s)
+uint32_t spread_key_count(const struct spread *s)
 {
     return s->keys_n;
 }
 
-bool spread_complete(const struct spread *s, uint32_t host, kith_time *ret_since_us)
+bool spread_is_complete(const struct spread *s, uint32_t host, kith_time *ret_since_us)
 {
     const struct spread_host *h = &s->hosts[host];
 

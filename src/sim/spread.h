@@ -10,13 +10,13 @@ struct spread *spread_new(uint32_t hosts);
 void spread_free(struct spread *s); /* accepts NULL */
 
 /* The host writes `key` in the store batch `token`, which is not 0. Writing a key again changes nothing. */
-void spread_write(struct spread *s, uint32_t host, struct bytes key, uint64_t token);
+void spread_on_write(struct spread *s, uint32_t host, struct bytes key, uint64_t token);
 /* The host's batches up to `token` are on its disk. */
-void spread_stored(struct spread *s, uint32_t host, uint64_t token, kith_time now_us);
+void spread_on_stored(struct spread *s, uint32_t host, uint64_t token, kith_time now_us);
 
 /* The number of distinct keys that any host has written. */
-uint32_t spread_keys(const struct spread *s);
+uint32_t spread_key_count(const struct spread *s);
 /* Whether the host has all of those keys on its disk, and if so, since when. False while there is no key. */
-bool spread_complete(const struct spread *s, uint32_t host, kith_time *ret_since_us);
+bool spread_is_complete(const struct spread *s, uint32_t host, kith_time *ret_since_us);
 
 #endif

@@ -73,17 +73,17 @@ static void route_reply(void *operator, uint32_t host, uint64_t route, struct by
 {
     struct world *w = operator;
     if (route & RACE_ROUTE)
-        race_reply(w->race, host, route & ~SITE_OPERATOR, frame, now_us);
+        race_on_reply(w->race, host, route & ~SITE_OPERATOR, frame, now_us);
     else if (route & CHURN_ROUTE)
-        churn_reply(w->common.churn, route, frame, now_us);
+        churn_on_reply(w->common.churn, route, frame, now_us);
     else
-        sim_load_reply(w->load, host, route, frame, now_us);
+        sim_load_on_reply(w->load, host, route, frame, now_us);
 }
 
 static void schedule_faults(struct world *w, const struct world_options *o)
 {
-    if (!o->scenario && !o->calm)
-        schedule_at(w, SIM_FAULT, 0, 5 * KITH_SEC + plan_gap(w->plan));
+    if (!o->scenario && !o->no_faults)
+        schedule_at(w, SIM_FAULT, 0, 5 * KITH_SEC + plan_pick_delay(w->plan));
     for (uint32_t i = 0; o->scenario && i < o->scenario->faults_n; i++)
         schedule_entry(w, SIM_FAULT, i + 1, o->scenario->faults[i].at_us);
 }
@@ -121,7 +121,7 @@ static void make_keys(struct world *w)
     struct ulid_source ulids = {0};
     ulid_next(&ulids, &c->cluster, SITE_WALL_START, &w->rng);
     rng_bytes(&w->rng, seed.b, sizeof(seed.b));
-    keys_sign_pair(&c->issuer, &seed);
+    keys_make_sign_pair(&c->issuer, &seed);
     rng_bytes(&w->rng, seed.b, sizeof(seed.b));
     keys_curve_pair_from_secret(&c->ring, &seed);
 }
@@ -138,7 +138,7 @@ static void make_sites(struct world *w, const struct world_options *o)
     /* check.h expects every acknowledged row to survive, but with churn hosts lose their data. */
     c->check = check_new(o->peers, o->faults == PLAN_CHURN || (s && s->check == SCENARIO_OFF));
     c->measure = measure_new(o->peers, c->net, s ? s->measure_us : 0);
-    net_measure(c->net, c->measure);
+    net_set_measure(c->net, c->measure);
     c->warm = s && s->warm;
     c->transports = s && s->transports > 0 ? s->transports : 1;
     c->sites_n = o->peers;
@@ -170,7 +170,7 @@ static void set_up_world(struct world *w, const struct world_options *o)
     w->load = sim_load_new(c, o->faults == PLAN_ALL && !o->scenario && !o->race);
     if (o->jobs) {
         c->jobs = sim_jobs_new();
-        sim_load_use(w->load, sim_jobs_specs(c->jobs, &w->rng), SIM_JOBS_N);
+        sim_load_set_specs(w->load, sim_jobs_make_specs(c->jobs, &w->rng), SIM_JOBS_N);
     }
     c->operator= w->load;
     c->reply_arg = w;
@@ -224,9 +224,9 @@ static void start_fault(struct world *w, const struct sim_item *item)
         return;
     }
     plan_pick_fault(w->plan, &f);
-    if (!w->common.churn || !churn_begin(w->common.churn, &f, item->at_us))
-        plan_begin(w->plan, &f, item->at_us);
-    schedule_at(w, SIM_FAULT, 0, item->at_us + plan_gap(w->plan));
+    if (!w->common.churn || !churn_begin_fault(w->common.churn, &f, item->at_us))
+        plan_begin_fault(w->plan, &f, item->at_us);
+    schedule_at(w, SIM_FAULT, 0, item->at_us + plan_pick_delay(w->plan));
 }
 
 static void run_operator(struct world *w, const struct sim_item *item)
@@ -236,8 +236,8 @@ static void run_operator(struct world *w, const struct sim_item *item)
         return;
     if (item->a > 0) {
         const struct world_apply *apply = &w->options->applies[item->a - 1];
-        sim_load_use(w->load, apply->specs, apply->specs_n);
-        measure_applied(w->common.measure, now_us);
+        sim_load_set_specs(w->load, apply->specs, apply->specs_n);
+        measure_on_apply(w->common.measure, now_us);
         sim_load_act(w->load, true, now_us);
         return;
     }
@@ -261,7 +261,7 @@ static void heal_faults(struct world *w, kith_time now_us)
         w->done = true;
         return;
     }
-    w->common.pauses++;
+    w->common.pause_generation++;
     plan_heal(w->plan, now_us);
     schedule_at(w, SIM_CHECK_CONVERGED, 0, now_us + CONVERGE_POLL);
 }
@@ -277,12 +277,12 @@ static void check_convergence(struct world *w, kith_time now_us)
         converge_check(&w->common, &w->why)) {
         w->done = true;
         if (w->race)
-            race_final(w->race, 0, now_us);
+            race_check_final(w->race, 0, now_us);
         if (w->common.churn)
-            churn_final(w->common.churn, now_us);
+            churn_run_final_checks(w->common.churn, now_us);
         for (uint32_t i = 0; i < w->common.sites_n; i++)
             check_final(w->common.check, i, now_us, peer_state(site_peer(w->common.sites[i])));
-        sim_alerts_final(&w->common, now_us);
+        sim_alerts_check_final(&w->common, now_us);
     } else if (now_us - w->healed_us < WORLD_CONVERGE_LIMIT) {
         schedule_at(w, SIM_CHECK_CONVERGED, 0, now_us + CONVERGE_POLL);
     } else {
@@ -295,7 +295,7 @@ static void dispatch_to_site(struct world *w, const struct sim_item *item)
 {
     struct site *s = w->common.sites[item->host];
     struct event event = {.kind = EVENT_TIME};
-    if (item->run != 0 && item->run != site_run(s))
+    if (item->run != 0 && item->run != site_generation(s))
         return;
     switch (item->kind) {
     case SIM_WAKE:
@@ -303,9 +303,9 @@ static void dispatch_to_site(struct world *w, const struct sim_item *item)
             return;
         break;
     case SIM_DISK:
-        event.kind = disk_done(site_disk(s), &event.token);
+        event.kind = disk_complete_batch(site_disk(s), &event.token);
         if (event.kind == EVENT_STORED)
-            measure_stored(w->common.measure, item->host, event.token, item->at_us);
+            measure_on_stored(w->common.measure, item->host, event.token, item->at_us);
         break;
     case SIM_LINK:
         event.kind = EVENT_LINK;
@@ -334,18 +334,18 @@ static void dispatch_to_site(struct world *w, const struct sim_item *item)
         break;
     default:
         arena_reset(&w->common.mem);
-        if (!sim_procs_item(site_procs(s), item, &event, &w->common.mem))
+        if (!sim_procs_make_event(site_procs(s), item, &event, &w->common.mem))
             return;
         break;
     }
-    site_event(s, &event, item->at_us);
+    site_deliver_event(s, &event, item->at_us);
 }
 
 static void dispatch_network(struct world *w, const struct sim_item *item)
 {
     struct net_arrival arrival;
-    if (net_item(w->common.net, item, &arrival))
-        site_frame(w->common.sites[arrival.host], &arrival, item->data, item->at_us);
+    if (net_on_item(w->common.net, item, &arrival))
+        site_deliver_frame(w->common.sites[arrival.host], &arrival, item->data, item->at_us);
 }
 
 /* Requeues an item for a paused daemon until it resumes. Returns true if it did. */
@@ -355,7 +355,7 @@ static bool defer_if_paused(struct world *w, const struct sim_item *item)
     bool for_daemon = item->kind == SIM_DELIVER ||
                       (item->kind >= SIM_LINK && item->kind <= SIM_COUNTED) ||
                       item->kind == SIM_WAKE;
-    if (!for_daemon || !site_paused(w->common.sites[item->host], &until) || until <= item->at_us)
+    if (!for_daemon || !site_is_paused(w->common.sites[item->host], &until) || until <= item->at_us)
         return false;
     struct sim_item again = *item;
     again.at_us = until;
@@ -376,14 +376,14 @@ static void expire_lease(struct world *w, const struct sim_item *item)
     struct ulid instance;
     memcpy(&instance, item->data.data, sizeof(instance));
     if (sim_procs_expire_lease(site_procs(w->common.sites[item->host]), item))
-        sim_leases_lapsed(&w->common, item->host, &instance, item->at_us);
+        sim_leases_on_expiry(&w->common, item->host, &instance, item->at_us);
 }
 
 static void dispatch_item(struct world *w, const struct sim_item *item)
 {
     struct site *s = w->common.sites[item->host];
     if (item->kind >= SIM_BOOT && item->kind <= SIM_FAULT_END)
-        sim_leases_disturbed(&w->common, item->at_us);
+        sim_leases_on_fault(&w->common, item->at_us);
     switch (item->kind) {
     case SIM_DELIVER:
     case SIM_CONNECT:
@@ -395,29 +395,29 @@ static void dispatch_item(struct world *w, const struct sim_item *item)
         expire_lease(w, item);
         break;
     case SIM_BOOT:
-        site_power(s, true);
+        site_set_power(s, true);
         if (!site_is_running(s))
             site_boot(s, item->at_us);
         break;
     case SIM_RESUME:
-        site_pause(s, false, item->at_us, 0);
+        site_set_paused(s, false, item->at_us, 0);
         break;
     case SIM_PAUSE:
-        script_pause(&w->common, item);
+        script_on_pause(&w->common, item);
         break;
     case SIM_BOUNCE:
-        script_bounce(&w->common, item);
+        script_on_bounce(&w->common, item);
         break;
     case SIM_MARK:
-        measure_mark(w->common.measure, item->a == SIM_MARK_START ? "start" : "bounce",
-                     item->at_us);
+        measure_start_view_timer(w->common.measure, item->a == SIM_MARK_START ? "start" : "bounce",
+                                 item->at_us);
         break;
     case SIM_FAULT:
         start_fault(w, item);
         break;
     case SIM_FAULT_END:
         if (!w->healed)
-            plan_end(w->plan, item);
+            plan_end_fault(w->plan, item);
         break;
     case SIM_LOAD:
         run_operator(w, item);
@@ -427,7 +427,7 @@ static void dispatch_item(struct world *w, const struct sim_item *item)
         break;
     case SIM_CHURN:
     case SIM_CLIENT:
-        churn_item(w->common.churn, item);
+        churn_on_item(w->common.churn, item);
         break;
     case SIM_HEAL:
         heal_faults(w, item->at_us);
@@ -444,16 +444,16 @@ static void dispatch_item(struct world *w, const struct sim_item *item)
 static void fill_result(struct world *w, kith_time now_us, struct world_result *ret)
 {
     const char *const *violations;
-    size_t n = check_violations(w->common.check, &violations);
+    size_t n = check_get_violations(w->common.check, &violations);
     *ret = (struct world_result){.converged = w->why.len == 0 && w->done,
                                  .converged_us = now_us - w->healed_us,
                                  .virtual_us = now_us,
                                  .steps = w->common.steps,
                                  .hash = w->common.hash,
-                                 .requests = sim_load_sent(w->load),
-                                 .refused = sim_load_failed(w->load),
+                                 .requests = sim_load_sent_count(w->load),
+                                 .refused = sim_load_failed_count(w->load),
                                  .acknowledged = check_acknowledged_count(w->common.check),
-                                 .runs = sim_jobs_runs(w->common.jobs),
+                                 .runs = sim_jobs_run_count(w->common.jobs),
                                  .heap_bytes = w->heap_bytes,
                                  .faults = w->counts,
                                  .measured = w->measured};

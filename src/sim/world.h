@@ -37,7 +37,7 @@ struct world_options {
     uint32_t peers; /* 1 .. WORLD_PEERS_MAX */
     uint64_t seed;
     kith_time until_us;    /* when faults end and healing begins */
-    bool calm;             /* no random faults */
+    bool no_faults;        /* no random faults */
     bool race;             /* clients race for a key and a lock, see race.h */
     bool jobs;             /* the operator applies jobs once (sim_jobs.h) */
     bool leases;           /* the operator's services get `partition` modes (sim_leases.h) */

@@ -79,7 +79,8 @@ static bool check(struct bytes token, struct bytes key)
     return !bearer_hash_text(&hash, token, &place.cluster) &&
            !rolebook_token_subject(&book, &hash, 1, &who) &&
            (authority_is_admin(&who) ||
-            authority_allows(&who, ACCESS_RIGHT_WRITE, authority_one(OBJECT_KIND_KEY, key), &why));
+            authority_allows(&who, ACCESS_RIGHT_WRITE, authority_object(OBJECT_KIND_KEY, key),
+                             &why));
 }
 
 int main(void)

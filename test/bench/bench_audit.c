@@ -61,7 +61,7 @@ int main(int argc, char **argv)
         return 2;
     }
     keys_init();
-    audit_head_pair(&pair, bytes_str("bench"), &node);
+    audit_head_derive_keys(&pair, bytes_str("bench"), &node);
     for (uint64_t n = 1; n <= count && !problem; n++) {
         int64_t at_ms = INT64_C(1800000000000) + 60 * (int64_t)n;
 

@@ -78,7 +78,7 @@ int main(int argc, char **argv)
     struct nats_config c = {.servers = &server,
                             .servers_n = 1,
                             .key = part(&key, "messages.nk"),
-                            .authority = part(&authority, "messages-ca.pem"),
+                            .ca_pem = part(&authority, "messages-ca.pem"),
                             .name = bytes_str("$operator")};
     struct nats *n = argc == 3 ? nats_open(&c, clock_now_us() + 10 * KITH_SEC, &why) : NULL;
 

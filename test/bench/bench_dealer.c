@@ -169,7 +169,7 @@ static void await(struct dealer *d, uint64_t number)
             continue;
         int bad = frame_unpack(&f, body, &none, &err);
 
-        if (bad && bad != FRAME_CLUSTER)
+        if (bad && bad != FRAME_WRONG_CLUSTER)
             die("an answer that cannot be read");
         if (f.envelope.correlation != number)
             continue;

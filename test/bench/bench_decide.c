@@ -56,7 +56,7 @@ static int64_t clock_ns(void)
 static struct turn turn_of(struct machine *m)
 {
     effects_reset(&m->out);
-    state_clock(m->state, m->now_us, 0);
+    state_begin_step(m->state, m->now_us, 0);
     return (struct turn){.now_us = m->now_us,
                          .wall_us = m->now_us,
                          .boot_us = m->now_us,
@@ -79,11 +79,11 @@ static void settle(struct machine *m)
 
         for (size_t k = 0; k < count; k++) {
             struct member before;
-            bool changed = members_changed(m->members, rows[k], t.wall_us, &before);
+            bool changed = members_apply_row(m->members, rows[k], t.wall_us, &before);
 
-            control_changed(m->control, &t, rows[k], changed ? &before : NULL);
+            control_on_row(m->control, &t, rows[k], changed ? &before : NULL);
         }
-    } while (control_settle(m->control, &t));
+    } while (control_reconcile(m->control, &t));
 }
 
 /* As a host wrote it, from which it comes. */
@@ -94,7 +94,7 @@ static void put(struct machine *m, uint32_t host, enum table_id table, struct by
     struct buf rows = {0};
     bool ok;
 
-    state_clock(writer, m->now_us, 0);
+    state_begin_step(writer, m->now_us, 0);
     int refused =
         state_put(writer, table, key, buf_bytes(value), /* major= */ 0, /* expires_ms= */ 0);
 
@@ -127,7 +127,8 @@ static struct ulid pick_service(const struct machine *m)
 {
     struct ulid id = {.b = {0, 2}};
 
-    for (uint32_t k = 0; k < 1000000 && !place_coordinates(&m->control->context.catalog, &id); k++)
+    for (uint32_t k = 0; k < 1000000 && !coordinator_is_self(&m->control->context.catalog, &id);
+         k++)
         memcpy(id.b + 8, &k, sizeof(k));
     return id;
 }

@@ -79,8 +79,8 @@ static void call(struct play *p, uint32_t n, uint64_t now_us, bool two)
     while (p->under_way_n && p->under_way[0].at_us <= now_us) {
         struct answer a = pop(p);
 
-        ledger_end(p->ledgers[a.caller], 1 + a.server, (uint32_t)(a.at_us / 1000),
-                   (uint32_t)a.took_us, true);
+        ledger_end_request(p->ledgers[a.caller], 1 + a.server, (uint32_t)(a.at_us / 1000),
+                           (uint32_t)a.took_us, true);
     }
     p->caller = n % CALLERS;
     p->now_ms = (uint32_t)(now_us / 1000);
@@ -88,7 +88,7 @@ static void call(struct play *p, uint32_t n, uint64_t now_us, bool two)
     bool slow = i == 3 && now_us / 1000000 % 60 < 10;
     uint64_t takes_us = p->takes_us[i] * (50 + rng_below(&p->rng, 101)) / 100 * (slow ? 5 : 1);
 
-    ledger_begin(p->ledgers[p->caller], 1 + i, p->now_ms);
+    ledger_begin_request(p->ledgers[p->caller], 1 + i, p->now_ms);
     p->free_us[i] = (p->free_us[i] > now_us ? p->free_us[i] : now_us) + takes_us;
     p->took_us[n] = p->free_us[i] - now_us;
     push(p, &(struct answer){p->free_us[i], p->took_us[n], i, p->caller});

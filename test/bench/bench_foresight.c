@@ -180,8 +180,8 @@ static void minutes(const char *path, uint32_t step_s, uint32_t ahead)
     minutes_init(m, step_s, ahead);
     for (size_t i = 0; i < n; i++) {
         minutes_add(m, DAY_S + i * step_s, y[i]);
-        next[i] = m->next;
-        high[i] = m->high;
+        next[i] = m->predicted;
+        high[i] = m->p90;
     }
     double took_us = now_us() - begin_us;
 

@@ -26,8 +26,8 @@ struct given {
     uint32_t host, units;
 };
 
-static struct leftover hosts[HOSTS_MAX], empty[HOSTS_MAX];
-static uint64_t lost[HOSTS_MAX]; /* fragment_of() each host now */
+static struct free_resources hosts[HOSTS_MAX], empty[HOSTS_MAX];
+static uint64_t lost[HOSTS_MAX]; /* fragment_measure() each host now */
 static int64_t cost[HOSTS_MAX];  /* of the task that is being placed, there */
 static uint64_t left[HOSTS_MAX]; /* free CPU of each host when it was last evaluated */
 static struct device_demand tasks[TASKS_MAX];
@@ -78,7 +78,7 @@ static void read_lines(const char *path, void (*take)(char *fields[6]))
 
 static void take_host(char *fields[6])
 {
-    struct leftover *h = &empty[hosts_n];
+    struct free_resources *h = &empty[hosts_n];
 
     if (hosts_n == HOSTS_MAX)
         return;
@@ -133,7 +133,7 @@ static void shuffle(struct rng *rng, uint64_t enough)
 static void look(const struct demand_mix *mix)
 {
     for (uint32_t k = 0; k < hosts_n; k++)
-        lost[k] = fragment_of(&hosts[k], mix);
+        lost[k] = fragment_measure(&hosts[k], mix);
 }
 
 /* What each host would cost; INT64_MAX where it does not fit. */
@@ -142,10 +142,10 @@ static void rate(const struct device_demand *want, const struct demand_mix *mix)
     uint32_t units;
 
     for (uint32_t k = 0; k < hosts_n; k++) {
-        struct leftover after = hosts[k];
+        struct free_resources after = hosts[k];
 
         left[k] = hosts[k].cpu_millis;
-        cost[k] = leftover_fits(&after, want)
+        cost[k] = fragment_demand_fits(&after, want)
                       ? fragment_cost(lost[k], fragment_reserve(&after, want, mix, &units))
                       : INT64_MAX;
     }
@@ -180,7 +180,7 @@ static void forget(uint32_t n, const struct demand_mix *mix, bool on)
                 hosts[g->host].units[u] =
                     (uint16_t)(hosts[g->host].units[u] - (g->units >> u & 1 ? each : 0));
         }
-        lost[g->host] = fragment_of(&hosts[g->host], mix);
+        lost[g->host] = fragment_measure(&hosts[g->host], mix);
     }
 }
 
@@ -192,7 +192,7 @@ static uint64_t place(const struct device_demand *want, const struct demand_mix 
     forget(late, mix, true);
     rate(want, mix);
     forget(late, mix, false);
-    while ((host = cheapest()) != HOSTS_MAX && !leftover_fits(&hosts[host], want)) {
+    while ((host = cheapest()) != HOSTS_MAX && !fragment_demand_fits(&hosts[host], want)) {
         cost[host] = INT64_MAX;
         refusals++;
     }

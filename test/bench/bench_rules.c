@@ -53,7 +53,7 @@ static void run(const char *name, const struct rule_text *text)
     size_t results = 0, most = 0, before = mallinfo2().uordblks;
     double used_s = 0;
 
-    if (rule_prepare(&rule, text, &mem, &error)) {
+    if (rule_compile(&rule, text, &mem, &error)) {
         fprintf(stderr, "%s: %s\n", error.key, error.why);
         return;
     }

@@ -191,7 +191,7 @@ static void minute(struct world *w, struct policy *p, uint32_t at, uint32_t requ
             slow += serve(w, at_s) > 10 * w->service_s;
     }
     minutes_add(p->minutes, (at + DAY_MINUTES) * UINT64_C(60), 1000 * requests * w->service_s / 60);
-    p->expected[at % (AHEAD + 1)] = p->minutes->high;
+    p->expected[at % (AHEAD + 1)] = p->minutes->p90;
     j->bad += slow * 20 > requests;
     j->minutes++;
 }

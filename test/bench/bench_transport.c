@@ -34,7 +34,7 @@ struct server {
 static void *serve(void *arg)
 {
     struct server *s = arg;
-    void *socket = sockets_server(s->ctx, ZMQ_ROUTER, &s->keys, NULL);
+    void *socket = sockets_new_server(s->ctx, ZMQ_ROUTER, &s->keys, NULL);
     if (!s->keys.insecure) {
         sockets_set(socket, ZMQ_CURVE_SERVER, 1);
         zmq_setsockopt(socket, ZMQ_CURVE_SECRETKEY, s->keys.ring_secret.b, 32);
@@ -157,7 +157,7 @@ static int run(const struct way *w, kith_time for_us)
     pthread_create(&thread, NULL, serve, &s);
     zmq_recv(heard, &said, 1, 0);
     if (said == 'y') {
-        void *socket = sockets_client(ctx, ZMQ_DEALER, &s.keys, bytes_of("bench", 5));
+        void *socket = sockets_new_client(ctx, ZMQ_DEALER, &s.keys, bytes_of("bench", 5));
         zmq_connect(socket, w->endpoint);
         measure(socket, w, 200, for_us);
         measure(socket, w, 16384, for_us);

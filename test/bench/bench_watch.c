@@ -45,7 +45,7 @@ int main(void)
     uint64_t at_s = NOW_S - 28 * DAY_S;
     uint32_t known = 0;
 
-    layout_make(memory, &history_shape);
+    layout_format(memory, &history_shape);
     if (history_open(&h, memory, layout_bytes(&history_shape)))
         return 2;
     for (uint32_t i = 0; i < SERIES; i++)

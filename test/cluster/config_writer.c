@@ -79,21 +79,21 @@ static void write_container(json_t *result, const struct service_spec *spec, str
     struct bytes program = bytes_str("/program");
     struct buf config = {0}, resolver = {0}, hosts = {0};
 
-    container_config(&config,
-                     &(struct container_plan){
-                         .intent = &intent,
-                         .image = &(struct image_config){.entrypoint = &program, .entrypoint_n = 1},
-                         .user = &(struct container_user){0},
-                         .root = "/root",
-                         .init = "/init",
-                         .cgroup = "/group",
-                         .netns = "",
-                         .mounts = list_mounts(c, mem),
-                         .mounts_n = c->mounts_n + c->volumes_n,
-                         .devices = list_devices(c, mem),
-                         .devices_n = c->devices_n,
-                         .grantable = UINT64_MAX,
-                         .open_files_max = UINT64_MAX});
+    container_write_config(
+        &config, &(struct container_plan){
+                     .intent = &intent,
+                     .image = &(struct image_config){.entrypoint = &program, .entrypoint_n = 1},
+                     .user = &(struct container_user){0},
+                     .root = "/root",
+                     .init = "/init",
+                     .cgroup = "/group",
+                     .netns = "",
+                     .mounts = list_mounts(c, mem),
+                     .mounts_n = c->mounts_n + c->volumes_n,
+                     .devices = list_devices(c, mem),
+                     .devices_n = c->devices_n,
+                     .grantable = UINT64_MAX,
+                     .open_files_max = UINT64_MAX});
     resolv_conf_write(&resolver, &network, (struct bytes){0});
     for (uint32_t i = 0; i < c->hosts_n; i++)
         hosts_text_add(&hosts, FILE_SPEC_TEXT_MAX, c->hosts[i].key, c->hosts[i].value);
@@ -165,7 +165,8 @@ int main(int argc, char **argv)
                              .block = RANGE_DEFAULT.base,
                              .ports = (void *)ports.data,
                              .ports_n = (uint32_t)(ports.len / sizeof(struct plan_port))});
-    ruleset_write(&text, &rules, /* closed= */ NULL, /* closed_n= */ 0, /* recreate= */ false);
+    ruleset_write(&text, &rules, /* no_forward= */ NULL, /* no_forward_n= */ 0,
+                  /* recreate= */ false);
     int failed = file_write(argv[1], buf_bytes(&text), 0600);
 
     ruleset_deinit(&rules);

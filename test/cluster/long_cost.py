@@ -27,7 +27,8 @@ PARSER_ROUNDS = 6
 PARSER_NOISE, ROUTE_NOISE = 2000, 100000
 IDLE = 500000  # instructions between two dumps
 # Work that the clock starts is not counted: a request would get more of it the more the machine is loaded.
-PERIODIC = ("control_sample", "control_measure", "shell_host_sample", "host_metrics_sample", "usage_sample", "history_add", "store_checkpoint")
+PERIODIC = ("control_on_sample", "control_on_measurements", "shell_host_sample", "host_metrics_sample", "usage_sample",
+            "history_add", "store_checkpoint")
 ROUNDS_MAX = 12  # of measuring again. The remaining noise only adds, so the least of each count is the nearest to the truth
 # These would end the daemon or the token, or contact another host. A viewer's request is read, and then refused.
 AS_VIEWER = re.compile(r"/(leave|join|force-leave|stop|reset|backup|maintenance)\b|PUT /api/v1/stacks")

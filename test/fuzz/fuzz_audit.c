@@ -22,7 +22,7 @@ static void read_as_log(struct bytes text)
         audit_check_line(&check, line);
     }
     audit_check_end(&check);
-    if ((check.bad > 0) != (check.why.len > 0))
+    if ((check.bad_line > 0) != (check.why.len > 0))
         abort();
     audit_filter_deinit(&filter);
     audit_check_deinit(&check);
@@ -45,8 +45,8 @@ static void write_as_names(struct bytes name)
     struct bytes rest = buf_bytes(&out);
 
     if (!audit_line_next(&rest, &text) || rest.len || !audit_line_read(&line, text) ||
-        !bytes_equal_str(audit_line_text(&line, "result"), "refused") ||
-        audit_line_number(&line, "kept_from"))
+        !bytes_equal_str(audit_line_get_text(&line, "result"), "refused") ||
+        audit_line_get_number(&line, "kept_from"))
         abort();
     buf_deinit(&out);
 }

@@ -88,7 +88,7 @@ static void check(const uint8_t *query, size_t size, const uint8_t *out, size_t 
 {
     ldns_pkt *pkt = NULL;
 
-    assert(len >= DNS_HEADER && len <= (tcp ? DNS_MESSAGE : DNS_UDP_MAX));
+    assert(len >= DNS_HEADER && len <= (tcp ? DNS_MESSAGE_MAX : DNS_UDP_MAX));
     assert(size >= DNS_HEADER && memcmp(out, query, 2) == 0 && out[2] & 0x80);
     assert(ldns_wire2pkt(&pkt, out, len) == LDNS_STATUS_OK);
     ldns_pkt_free(pkt);
@@ -96,12 +96,12 @@ static void check(const uint8_t *query, size_t size, const uint8_t *out, size_t 
 
 static void answer(const uint8_t *query, size_t size, bool tcp)
 {
-    static uint8_t out[DNS_MESSAGE];
+    static uint8_t out[DNS_MESSAGE_MAX];
     size_t len = 0;
 
     if (responder_answer(responder, query, size, tcp, out, &len) == RESPOND_ANSWER)
         check(query, size, out, len, tcp);
-    len = responder_slip(responder, query, size, out);
+    len = responder_truncate(responder, query, size, out);
     if (len)
         check(query, size, out, len, /* tcp= */ false);
 }

@@ -31,7 +31,7 @@ static void poll_node(struct cashbook *b, const struct account *a, struct bytes 
     while ((result = poll_on_response(&p, 200, next_piece(&rest))) == POLL_CONTINUE)
         continue;
     if (result == POLL_DONE)
-        cashbook_enter(b, a, &p.reading, NOW_S);
+        cashbook_add_reading(b, a, &p.reading, NOW_S);
     stored_write(&text, cashbook_fields, b);
     if (!stored_read(&back, sizeof(back), cashbook_fields, buf_bytes(&text)))
         abort();

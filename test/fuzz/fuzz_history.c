@@ -59,7 +59,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     mem_free(memory);
 
     memory = mem_alloc(bytes);
-    layout_make(memory, &shape);
+    layout_format(memory, &shape);
     if (size > 2)
         at = (size_t)(data[0] | data[1] << 8) % (bytes - head);
     for (size_t i = 2; i < size; i++)

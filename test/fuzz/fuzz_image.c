@@ -99,11 +99,11 @@ static void read_directory(struct image_work *w, char *input)
 static void read_name(struct bytes name, struct arena *mem)
 {
     struct image_owner owner = {IMAGE_OWNER_STACK, bytes_str("shop")};
-    struct bytes pushed = image_reference_pushed(owner, name, mem), registry, credentials;
+    struct bytes pushed = image_reference_for_push(owner, name, mem), registry, credentials;
 
     require(!pushed.len ||
-            bytes_equal(pushed, image_reference_pushed((struct image_owner){0}, pushed, mem)));
-    require(registry_login_secret(bytes_str(""), registry_login_registry(name), mem).len <=
+            bytes_equal(pushed, image_reference_for_push((struct image_owner){0}, pushed, mem)));
+    require(registry_login_secret_name(bytes_str(""), registry_login_registry(name), mem).len <=
             strlen("registry-") + REGISTRY_LOGIN_HOST_MAX);
     (void)registry_login_split(name, &registry, &credentials);
 }

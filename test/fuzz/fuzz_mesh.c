@@ -21,10 +21,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t i = 0; i < out.len; i++)
         assert(out.data[i] >= ' ' && out.data[i] < 0x7f);
     buf_deinit(&out);
-    struct bytes binds = haproxy_ingress_binds(line);
+    struct bytes binds = haproxy_ingress_find_binds(line);
 
     assert(!binds.len || (binds.data > data && binds.data + binds.len <= data + size));
-    assert(binds.len || !haproxy_ingress_has(binds, "0.0.0.0:80"));
-    (void)haproxy_ingress_has(binds, "[::]:443");
+    assert(binds.len || !haproxy_ingress_has_bind(binds, "0.0.0.0:80"));
+    (void)haproxy_ingress_has_bind(binds, "[::]:443");
     return 0;
 }

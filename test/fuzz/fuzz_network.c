@@ -33,12 +33,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (ipv4_parse(&address, input))
         assert(bytes_equal_str(input, ipv4_text(address).s));
     if (range_parse(&range, input))
-        assert(range_blocks(range) && range_has(range, range_resolver(range)));
+        assert(range_block_count(range) && range_has(range, range_resolver(range)));
     resolv_conf_write(&text, &(struct network_start){.resolver = range_resolver(RANGE_DEFAULT)},
                       input);
     resolv_conf_write(&text, &(struct network_start){0}, input);
     buf_deinit(&text);
-    struct bytes attributes = netlink_header(input, &address, sizeof(address));
+    struct bytes attributes = netlink_read_header(input, &address, sizeof(address));
 
     (void)netlink_get_ipv4(netlink_get(attributes, 1), 2);
     return 0;

@@ -11,12 +11,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (!profile)
         return 0;
-    json_t *profiles = json_pack("[O, o]", profile, profile), *report = profile_sum(profiles);
+    json_t *profiles = json_pack("[O, o]", profile, profile), *report = profile_sum_merge(profiles);
     struct buf text = {0};
 
-    profile_text(&text, report, /* wide= */ true);
+    profile_text_render(&text, report, /* wide= */ true);
     profile_text_folded(&text, report);
-    profile_page(&text, report);
+    profile_page_render(&text, report);
     buf_deinit(&text);
     json_decref(report);
     json_decref(profiles);

@@ -32,13 +32,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct arena mem = {0};
     struct bytes text = bytes_of(data, size);
-    struct host_state state = host_facts_state(text, &mem);
+    struct host_state state = host_facts_parse_state(text, &mem);
     struct bind_host host = {state.addresses, state.addresses_n,
-                             host_facts_system(text, &mem).ssh_address, NULL};
+                             host_facts_parse_system(text, &mem).ssh_address, NULL};
     struct ssh_target target;
     const char *ranges = arena_str(&mem, text);
 
-    bind_choice(&host, 1, bind_choice_ranges_ok(ranges) ? ranges : NULL, &mem);
+    bind_choice_assign(&host, 1, bind_choice_ranges_ok(ranges) ? ranges : NULL, &mem);
     check_context(text);
     if (ssh_parse(&target, arena_str(&mem, text), &mem)) {
         check_word(target.user);

@@ -71,7 +71,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     struct rule_text text = text_of(data[0], bytes_of(data + 1, (size_t)(end - data) - 1));
 
-    if (rule_prepare(&rule, &text, &mem, &error) == 0) {
+    if (rule_compile(&rule, &text, &mem, &error) == 0) {
         struct rule_run *run = rule_run_new(&rule, 1, 0, count, &results);
         struct rule_message m = {.subject = bytes_str("s")};
 

@@ -21,11 +21,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (expr_parse(&e, bytes_of(data, len), &scope, &error)) {
         assert(error.why && error.at <= len);
     } else {
-        json_pick(fields, scope.fields, scope.fields_n, message, &mem);
-        struct value v = expr_value(e, fields, tallies, &mem), again;
+        json_pick_fields(fields, scope.fields, scope.fields_n, message, &mem);
+        struct value v = expr_eval(e, fields, tallies, &mem), again;
 
         value_write(&out, &v);
-        assert(json_value(&again, buf_bytes(&out), &mem) == out.len);
+        assert(json_parse_value(&again, buf_bytes(&out), &mem) == out.len);
         assert(value_equal(&v, &again));
     }
     buf_deinit(&out);

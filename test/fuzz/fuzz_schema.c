@@ -19,7 +19,7 @@ static void compare(const struct json_schema *old, const struct json_schema *nex
     assert(takes == (why.len == 0));
     rng_seed(&rng, 1);
     for (int i = 0; takes && i < EXAMPLES; i++) {
-        json_t *value = schema_example(old, next, &rng);
+        json_t *value = schema_example_generate(old, next, &rng);
 
         buf_reset(&why);
         assert(!json_schema_accepts(old, value, NULL) || json_schema_accepts(next, value, &why) ||

@@ -77,8 +77,8 @@ static void one_step(struct input *in, struct state *s, struct sync *sync, struc
     } else if (what < 240) {
         receive(sync, t, what, take_bytes(in));
     } else {
-        state_clock(s, WALL + what * KITH_SEC, 0);
-        state_time(s);
+        state_begin_step(s, WALL + what * KITH_SEC, 0);
+        state_on_timer(s);
     }
     buf_deinit(&record);
 }
@@ -114,7 +114,7 @@ static void check_signature(struct input in)
                                                 .table = TABLE_ID_COORD,
                                                 .origin = id_of(1)});
         good[0] = good[1] = good[2] = buf_bytes(&record);
-        keys_sign_pair(&pair, &(struct key32){{1}});
+        keys_make_sign_pair(&pair, &(struct key32){{1}});
         signature_make(good, 3, WALL / KITH_MS, pair.secret, &kept);
         buf_reset(&record);
     }

@@ -46,10 +46,10 @@ static void open_batch(struct bytes in)
 static void read_loads(struct bytes in)
 {
     static uint32_t keys[] = {1, 5, 0x01020304, 0x61626364, 0x80000000, UINT32_MAX};
-    const struct roster roster = {.now = {keys, sizeof(keys) / sizeof(*keys), 7}};
+    const struct roster roster = {.current = {keys, sizeof(keys) / sizeof(*keys), 7}};
     const struct load_target target = {.not_from = 2, .roster = &roster, .remote_digest = 7};
     struct loads *here = loads_new(), *there = loads_new();
-    struct load_read read;
+    struct load_read_result read;
     struct buf out = {0};
     struct wire_error err = {0};
     bool taken = load_batch_read(&read, here, &roster, in, /* source= */ 1, KITH_MIN, &err) == 0;

@@ -24,7 +24,7 @@ static void rotations(struct bytes encoded, struct arena *mem)
     int problem = rotation_check(told, (struct rotations){0}, &cluster, &(struct key32){{9}});
 
     assert(problem != 0);
-    (void)rotation_open(&ring, &news, &own);
+    (void)rotation_unseal_ring_key(&ring, &news, &own);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

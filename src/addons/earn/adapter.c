@@ -20,7 +20,8 @@ static const struct adapter_step *step_of(const struct poll *p)
     return &adapters[p->account->protocol]->steps[p->step];
 }
 
-const struct adapter_step *poll_request(const struct poll *p, struct buf *path, struct buf *body)
+const struct adapter_step *poll_build_request(const struct poll *p, struct buf *path,
+                                              struct buf *body)
 {
     const struct adapter_step *step = step_of(p);
 
@@ -30,7 +31,7 @@ const struct adapter_step *poll_request(const struct poll *p, struct buf *path, 
     return step;
 }
 
-static const char *meaning_of(long status)
+static const char *explain_status(long status)
 {
     if (status == 401 || status == 403)
         return ": the secret is wrong, missing or has expired";
@@ -49,7 +50,7 @@ static bool parse_response(struct poll *p, const struct adapter_step *step, long
         if (step->optional && status != 401 && status != 403 && status != 429)
             return true;
         text_sanitize_printf(p->error, sizeof(p->error), "%s answered %ld%s", what, status,
-                             meaning_of(status));
+                             explain_status(status));
         return false;
     }
     struct bytes json = raw_validate(body, &p->mem);
@@ -75,7 +76,7 @@ enum poll_result poll_on_response(struct poll *p, long status, struct bytes body
 
 /* ---- for the adapters ---- */
 
-struct bytes poll_member(struct poll *p, struct bytes object, const char *name)
+struct bytes poll_json_member(struct poll *p, struct bytes object, const char *name)
 {
     return raw_member(object, name, &p->mem);
 }
@@ -86,21 +87,23 @@ bool poll_add_money(money *sum, money m)
     return *sum <= READING_AMOUNT_MAX && *sum >= -READING_AMOUNT_MAX;
 }
 
-bool poll_add(struct poll *p, money *sum, struct bytes object, const char *name, unsigned scale)
+bool poll_add_amount(struct poll *p, money *sum, struct bytes object, const char *name,
+                     unsigned scale)
 {
     money m;
 
-    return raw_money(&m, poll_member(p, object, name), scale, &p->mem) && poll_add_money(sum, m);
+    return raw_read_money(&m, poll_json_member(p, object, name), scale, &p->mem) &&
+           poll_add_money(sum, m);
 }
 
-int64_t poll_count(struct poll *p, struct bytes object, const char *name)
+int64_t poll_read_count(struct poll *p, struct bytes object, const char *name)
 {
     money n = 0;
 
-    return poll_add(p, &n, object, name, 0) && n > 0 && n <= EARN_COUNT_MAX ? (int64_t)n : 0;
+    return poll_add_amount(p, &n, object, name, 0) && n > 0 && n <= EARN_COUNT_MAX ? (int64_t)n : 0;
 }
 
-void poll_remark(struct poll *p, enum health_level level, const char *text)
+void poll_set_remark(struct poll *p, enum health_level level, const char *text)
 {
     if (p->reading.remark[0] && p->reading.health >= level)
         return;
@@ -110,14 +113,14 @@ void poll_remark(struct poll *p, enum health_level level, const char *text)
 
 int64_t month_of(int64_t at_s)
 {
-    struct civil date = civil_of(at_s / DAY_S);
+    struct civil date = civil_from_days(at_s / DAY_S);
 
     return (date.year - 1970) * 12 + date.month - 1;
 }
 
 int64_t month_begin_s(int64_t month)
 {
-    return civil_days((struct civil){1970 + month / 12, (uint32_t)(month % 12 + 1), 1}) * DAY_S;
+    return civil_to_days((struct civil){1970 + month / 12, (uint32_t)(month % 12 + 1), 1}) * DAY_S;
 }
 
 void month_write(struct buf *out, int64_t month)
@@ -128,5 +131,5 @@ void month_write(struct buf *out, int64_t month)
 void day_write(struct buf *out, int64_t day)
 {
     month_write(out, month_of(day * DAY_S));
-    buf_printf(out, "-%02" PRIu32, civil_of(day).day);
+    buf_printf(out, "-%02" PRIu32, civil_from_days(day).day);
 }

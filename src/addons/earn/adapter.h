@@ -82,7 +82,8 @@ enum poll_result { POLL_CONTINUE, POLL_DONE, POLL_FAILED };
 
 void poll_begin(struct poll *p, const struct account *a, int64_t now_s);
 /* Builds the next request. If it has a body, it is a JSON POST. */
-const struct adapter_step *poll_request(const struct poll *p, struct buf *path, struct buf *body);
+const struct adapter_step *poll_build_request(const struct poll *p, struct buf *path,
+                                              struct buf *body);
 /* Handles the response. For POLL_FAILED, p->error has the reason. */
 enum poll_result poll_on_response(struct poll *p, long status, struct bytes body);
 
@@ -92,14 +93,15 @@ enum poll_result poll_on_response(struct poll *p, long status, struct bytes body
 
 extern const struct adapter adapter_golem, adapter_grass, adapter_storj, adapter_streamr;
 
-struct bytes poll_member(struct poll *p, struct bytes object, const char *name);
+struct bytes poll_json_member(struct poll *p, struct bytes object, const char *name);
 /* Adds the amount in a JSON member to *sum. Returns false if it is not a number, or the sum is implausibly large. */
-bool poll_add(struct poll *p, money *sum, struct bytes object, const char *name, unsigned scale);
+bool poll_add_amount(struct poll *p, money *sum, struct bytes object, const char *name,
+                     unsigned scale);
 bool poll_add_money(money *sum, money m);
 /* Returns the count in a JSON member, or 0 if it is missing or invalid. */
-int64_t poll_count(struct poll *p, struct bytes object, const char *name);
+int64_t poll_read_count(struct poll *p, struct bytes object, const char *name);
 /* Keeps the first of the most severe remarks. */
-void poll_remark(struct poll *p, enum health_level level, const char *text);
+void poll_set_remark(struct poll *p, enum health_level level, const char *text);
 
 /* Months are counted from January 1970. */
 int64_t month_of(int64_t at_s);

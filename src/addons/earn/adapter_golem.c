@@ -8,7 +8,7 @@
 
 static bool parse_identity(struct poll *p, struct bytes json)
 {
-    struct bytes id = raw_text(poll_member(p, json, "identity"), &p->mem);
+    struct bytes id = raw_text(poll_json_member(p, json, "identity"), &p->mem);
 
     text_sanitize(p->reading.node, sizeof(p->reading.node), id);
     return id.len > 0;
@@ -24,7 +24,7 @@ static void add_two_month_query(struct buf *path, struct buf *body, const struct
 
 static struct bytes text_of(struct poll *p, struct bytes object, const char *name)
 {
-    return raw_text(poll_member(p, object, name), &p->mem);
+    return raw_text(poll_json_member(p, object, name), &p->mem);
 }
 
 /* Test networks pay in worthless tGLM: erc20-hoodi-tglm, as opposed to erc20-polygon-glm. */
@@ -41,7 +41,7 @@ static bool parse_invoice(struct poll *p, struct bytes item, const struct buf mo
     bool settled = bytes_equal_str(status, "SETTLED");
     money m = 0;
 
-    if (!status.len || !when.len || !poll_add(p, &m, item, "amount", SCALE))
+    if (!status.len || !when.len || !poll_add_amount(p, &m, item, "amount", SCALE))
         return false;
     if (!bytes_equal_str(text_of(p, item, "issuerId"), r->node) ||
         !is_in_glm(text_of(p, item, "paymentPlatform")) ||
@@ -63,7 +63,7 @@ static bool parse_invoices(struct poll *p, struct bytes json)
 
     month_write(&months[0], month_of(p->now_s));
     month_write(&months[1], month_of(p->now_s) - 1);
-    for (; read && raw_item(json, &at, &item, &p->mem); n++)
+    for (; read && raw_next_item(json, &at, &item, &p->mem); n++)
         read = parse_invoice(p, item, months);
     buf_deinit(&months[0]);
     buf_deinit(&months[1]);
@@ -79,14 +79,14 @@ static bool parse_activities(struct poll *p, struct bytes json)
     struct bytes item;
     size_t at = 0;
 
-    while (raw_item(json, &at, &item, &p->mem))
+    while (raw_next_item(json, &at, &item, &p->mem))
         p->reading.tasks++;
     return true;
 }
 
 static bool parse_net_status(struct poll *p, struct bytes json)
 {
-    p->reading.peers = poll_count(p, json, "sessions");
+    p->reading.peers = poll_read_count(p, json, "sessions");
     return true;
 }
 
@@ -95,10 +95,10 @@ static bool parse_payment_status(struct poll *p, struct bytes json)
     struct bytes item;
     size_t at = 0;
 
-    if (raw_item(json, &at, &item, &p->mem))
-        poll_remark(p, NODE_HEALTHY,
-                    arena_printf(&p->mem, "its payment driver reports " BYTES_FMT,
-                                 BYTES_ARG(text_of(p, item, "kind"))));
+    if (raw_next_item(json, &at, &item, &p->mem))
+        poll_set_remark(p, NODE_HEALTHY,
+                        arena_printf(&p->mem, "its payment driver reports " BYTES_FMT,
+                                     BYTES_ARG(text_of(p, item, "kind"))));
     return true;
 }
 

@@ -7,15 +7,16 @@
 
 static struct bytes data_of(struct poll *p, struct bytes json)
 {
-    return poll_member(p, poll_member(p, json, "result"), "data");
+    return poll_json_member(p, poll_json_member(p, json, "result"), "data");
 }
 
 static bool parse_user(struct poll *p, struct bytes json)
 {
-    struct bytes user = data_of(p, json), id = raw_text(poll_member(p, user, "userId"), &p->mem);
+    struct bytes user = data_of(p, json),
+                 id = raw_text(poll_json_member(p, user, "userId"), &p->mem);
 
     text_sanitize(p->reading.node, sizeof(p->reading.node), id);
-    return id.len > 0 && poll_add(p, &p->reading.counted, user, "totalPoints", SCALE);
+    return id.len > 0 && poll_add_amount(p, &p->reading.counted, user, "totalPoints", SCALE);
 }
 
 static bool parse_devices(struct poll *p, struct bytes json)
@@ -24,12 +25,12 @@ static bool parse_devices(struct poll *p, struct bytes json)
     struct bytes devices = data_of(p, json), device;
     size_t at = 0;
 
-    for (; raw_item(devices, &at, &device, &p->mem); r->peers++) {
-        r->uptime_s += poll_count(p, device, "aggUptime");
+    for (; raw_next_item(devices, &at, &device, &p->mem); r->peers++) {
+        r->uptime_s += poll_read_count(p, device, "aggUptime");
         r->uptime_s = r->uptime_s < EARN_COUNT_MAX ? r->uptime_s : EARN_COUNT_MAX;
     }
     if (!r->peers)
-        poll_remark(p, NODE_HEALTHY, "no device is connected");
+        poll_set_remark(p, NODE_HEALTHY, "no device is connected");
     return raw_is_list(devices);
 }
 

@@ -3,26 +3,27 @@
 #include "addons/earn/adapter.h"
 #include "addons/earn/raw_json.h"
 
-#define MICRO_OF_CENTS 4
-#define FIRST_MONTH    "2019-01" /* The network made no earlier payments. */
+#define CENTS_SCALE 4
+#define FIRST_MONTH "2019-01" /* The network made no earlier payments. */
 
 static bool parse_node(struct poll *p, struct bytes json)
 {
-    struct bytes id = raw_text(poll_member(p, json, "nodeID"), &p->mem), item;
-    struct bytes satellites = poll_member(p, json, "satellites");
+    struct bytes id = raw_text(poll_json_member(p, json, "nodeID"), &p->mem), item;
+    struct bytes satellites = poll_json_member(p, json, "satellites");
     size_t at = 0;
 
     text_sanitize(p->reading.node, sizeof(p->reading.node), id);
-    p->reading.disk_bytes = poll_count(p, poll_member(p, json, "diskSpace"), "used");
-    for (; raw_item(satellites, &at, &item, &p->mem); p->reading.peers++) {
-        struct bytes url = raw_text(poll_member(p, item, "url"), &p->mem);
+    p->reading.disk_bytes = poll_read_count(p, poll_json_member(p, json, "diskSpace"), "used");
+    for (; raw_next_item(satellites, &at, &item, &p->mem); p->reading.peers++) {
+        struct bytes url = raw_text(poll_json_member(p, item, "url"), &p->mem);
 
-        if (!raw_is_null(poll_member(p, item, "disqualified")))
-            poll_remark(p, NODE_BARRED,
-                        arena_printf(&p->mem, BYTES_FMT " has disqualified it", BYTES_ARG(url)));
-        else if (!raw_is_null(poll_member(p, item, "suspended")))
-            poll_remark(p, NODE_AT_RISK,
-                        arena_printf(&p->mem, BYTES_FMT " has suspended it", BYTES_ARG(url)));
+        if (!raw_is_null(poll_json_member(p, item, "disqualified")))
+            poll_set_remark(
+                p, NODE_BARRED,
+                arena_printf(&p->mem, BYTES_FMT " has disqualified it", BYTES_ARG(url)));
+        else if (!raw_is_null(poll_json_member(p, item, "suspended")))
+            poll_set_remark(p, NODE_AT_RISK,
+                            arena_printf(&p->mem, BYTES_FMT " has suspended it", BYTES_ARG(url)));
     }
     return id.len > 0;
 }
@@ -35,13 +36,13 @@ static void check_scores(struct poll *p, struct bytes audit)
     } scores[] = {{"auditScore", "audit", 98},
                   {"suspensionScore", "suspension", 90},
                   {"onlineScore", "online", 90}};
-    struct bytes name = raw_text(poll_member(p, audit, "satelliteName"), &p->mem);
+    struct bytes name = raw_text(poll_json_member(p, audit, "satelliteName"), &p->mem);
     enum { SCORES = sizeof(scores) / sizeof(*scores) };
     money all[SCORES] = {0};
     bool known[SCORES], rated = false;
 
     for (size_t i = 0; i < SCORES; i++) {
-        known[i] = poll_add(p, &all[i], audit, scores[i].field, 6);
+        known[i] = poll_add_amount(p, &all[i], audit, scores[i].field, 6);
         rated = rated || all[i] != 0;
     }
     /* The node reports only zeros for a satellite that has not rated it yet. */
@@ -49,20 +50,21 @@ static void check_scores(struct poll *p, struct bytes audit)
         money ppm = all[i];
 
         if (known[i] && ppm >= 0 && ppm < (money)scores[i].percent * 10000)
-            poll_remark(p, NODE_AT_RISK,
-                        arena_printf(&p->mem, "its %s score at " BYTES_FMT " is down to %d.%d %%",
-                                     scores[i].name, BYTES_ARG(name), (int)ppm / 10000,
-                                     (int)ppm / 1000 % 10));
+            poll_set_remark(p, NODE_AT_RISK,
+                            arena_printf(&p->mem,
+                                         "its %s score at " BYTES_FMT " is down to %d.%d %%",
+                                         scores[i].name, BYTES_ARG(name), (int)ppm / 10000,
+                                         (int)ppm / 1000 % 10));
     }
 }
 
 static bool parse_satellites(struct poll *p, struct bytes json)
 {
-    struct bytes audits = poll_member(p, json, "audits"), item;
+    struct bytes audits = poll_json_member(p, json, "audits"), item;
     size_t at = 0;
 
-    p->reading.egress_bytes = poll_count(p, json, "egressSummary");
-    while (raw_item(audits, &at, &item, &p->mem))
+    p->reading.egress_bytes = poll_read_count(p, json, "egressSummary");
+    while (raw_next_item(audits, &at, &item, &p->mem))
         check_scores(p, item);
     return raw_is_list(audits);
 }
@@ -70,15 +72,15 @@ static bool parse_satellites(struct poll *p, struct bytes json)
 /* Earnings are the payout plus the held amount. */
 static bool parse_estimate(struct poll *p, struct bytes json)
 {
-    struct bytes now = poll_member(p, json, "currentMonth");
-    struct bytes before = poll_member(p, json, "previousMonth");
+    struct bytes now = poll_json_member(p, json, "currentMonth");
+    struct bytes before = poll_json_member(p, json, "previousMonth");
     struct reading *r = &p->reading;
 
-    return poll_add(p, &r->owed, now, "payout", MICRO_OF_CENTS) &&
-           poll_add(p, &r->held, now, "held", MICRO_OF_CENTS) &&
+    return poll_add_amount(p, &r->owed, now, "payout", CENTS_SCALE) &&
+           poll_add_amount(p, &r->held, now, "held", CENTS_SCALE) &&
            poll_add_money(&r->counted, r->owed + r->held) &&
-           poll_add(p, &p->unsettled, before, "payout", MICRO_OF_CENTS) &&
-           poll_add(p, &r->before, before, "held", MICRO_OF_CENTS) &&
+           poll_add_amount(p, &p->unsettled, before, "payout", CENTS_SCALE) &&
+           poll_add_amount(p, &r->before, before, "held", CENTS_SCALE) &&
            poll_add_money(&r->before, p->unsettled);
 }
 
@@ -88,9 +90,9 @@ static bool parse_held(struct poll *p, struct bytes json)
     money returned = 0;
     size_t at = 0;
 
-    while (raw_item(json, &at, &item, &p->mem)) {
-        if (!poll_add(p, &p->reading.held, item, "totalHeld", 0) ||
-            !poll_add(p, &returned, item, "totalDisposed", 0))
+    while (raw_next_item(json, &at, &item, &p->mem)) {
+        if (!poll_add_amount(p, &p->reading.held, item, "totalHeld", 0) ||
+            !poll_add_amount(p, &returned, item, "totalDisposed", 0))
             return false;
     }
     return raw_is_list(json) && poll_add_money(&p->reading.held, -returned);
@@ -113,10 +115,10 @@ static bool parse_pay_stubs(struct poll *p, struct bytes json)
     size_t at = 0;
 
     month_write(&before, month_of(p->now_s) - 1);
-    while (read && raw_item(json, &at, &item, &p->mem)) {
-        read =
-            poll_add(p, &r->owed, item, "paid", 0) && poll_add(p, &r->paid, item, "distributed", 0);
-        settled = settled || bytes_equal(raw_text(poll_member(p, item, "period"), &p->mem),
+    while (read && raw_next_item(json, &at, &item, &p->mem)) {
+        read = poll_add_amount(p, &r->owed, item, "paid", 0) &&
+               poll_add_amount(p, &r->paid, item, "distributed", 0);
+        settled = settled || bytes_equal(raw_text(poll_json_member(p, item, "period"), &p->mem),
                                          buf_bytes(&before));
     }
     buf_deinit(&before);

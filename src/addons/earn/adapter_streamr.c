@@ -13,7 +13,8 @@
 
 static bool parse_info(struct poll *p, struct bytes json)
 {
-    p->reading.peers = poll_count(p, poll_member(p, json, "controlLayer"), "neighborCount");
+    p->reading.peers =
+        poll_read_count(p, poll_json_member(p, json, "controlLayer"), "neighborCount");
     return true;
 }
 
@@ -27,13 +28,13 @@ static void build_eth_call(struct buf *path, struct buf *body, const struct poll
 }
 
 /* Parses the last `digits` hex digits of a word. Negative if the word is missing or invalid. */
-static money read_word_tail(struct bytes words, money number, size_t digits)
+static money read_word_tail(struct bytes words, money index, size_t digits)
 {
     money ret = 0;
 
-    if (number < 0 || number >= (money)(words.len / WORD_DIGITS))
+    if (index < 0 || index >= (money)(words.len / WORD_DIGITS))
         return -1;
-    const uint8_t *end = words.data + ((size_t)number + 1) * WORD_DIGITS;
+    const uint8_t *end = words.data + ((size_t)index + 1) * WORD_DIGITS;
 
     for (const uint8_t *at = end - digits; at < end; at++) {
         int letter = *at | 0x20;
@@ -46,12 +47,12 @@ static money read_word_tail(struct bytes words, money number, size_t digits)
 }
 
 /* Parses a whole word. Also negative if the value is too large. */
-static money read_word(struct bytes words, money number)
+static money read_word(struct bytes words, money index)
 {
-    money ret = read_word_tail(words, number, LOW_DIGITS);
+    money ret = read_word_tail(words, index, LOW_DIGITS);
 
     for (size_t i = 0; ret >= 0 && i < WORD_DIGITS - LOW_DIGITS; i++) {
-        if (words.data[(size_t)number * WORD_DIGITS + i] != '0')
+        if (words.data[(size_t)index * WORD_DIGITS + i] != '0')
             return -1;
     }
     return ret;
@@ -87,10 +88,10 @@ static bool parse_stakes(struct poll *p, struct bytes words)
 
 static bool parse_earnings(struct poll *p, struct bytes json)
 {
-    struct bytes result = raw_text(poll_member(p, json, "result"), &p->mem);
+    struct bytes result = raw_text(poll_json_member(p, json, "result"), &p->mem);
 
     text_sanitize(p->reading.node, sizeof(p->reading.node), bytes_str(p->account->contract));
-    if (!raw_is_null(poll_member(p, json, "error")) || bytes_equal_str(result, "0x")) {
+    if (!raw_is_null(poll_json_member(p, json, "error")) || bytes_equal_str(result, "0x")) {
         text_sanitize_printf(
             p->error, sizeof(p->error),
             "the chain's RPC did not answer the call: is %s an operator's contract?",

@@ -6,35 +6,37 @@
 
 static worth gain_of(const struct pool *p, int64_t units)
 {
-    return curve_at(&p->curve, units) - curve_at(&p->curve, p->now);
+    return curve_at(&p->curve, units) - curve_at(&p->curve, p->current);
 }
 
 static worth cost_of(const struct pool *p, int64_t units)
 {
     worth gain = gain_of(p, units);
 
-    if (units < p->now)
-        return p->restart + p->forfeit * (p->now - units);
-    if (units > p->now)
-        return p->restart + (gain > 0 ? (worth)((money)gain * p->late_ppm / MILLION) : 0);
+    if (units < p->current)
+        return p->restart_cost + p->removal_cost * (p->current - units);
+    if (units > p->current)
+        return p->restart_cost +
+               (gain > 0 ? (worth)((money)gain * p->startup_loss_ppm / MILLION) : 0);
     return 0;
 }
 
-struct allocation allocation_of(const struct pool pools[PROTOCOLS], const int64_t units[PROTOCOLS])
+struct allocation allocation_evaluate(const struct pool pools[PROTOCOLS],
+                                      const int64_t units[PROTOCOLS])
 {
     struct allocation ret = {0};
-    int64_t given = 0, taken = 0;
+    int64_t added = 0, removed = 0;
 
     for (size_t i = 0; i < PROTOCOLS; i++) {
-        int64_t points = (units[i] - pools[i].now) * pools[i].size;
+        int64_t points = (units[i] - pools[i].current) * pools[i].size;
 
         ret.units[i] = units[i];
         ret.gain += gain_of(&pools[i], units[i]);
         ret.cost += cost_of(&pools[i], units[i]);
-        given += points > 0 ? points : 0;
-        taken -= points < 0 ? points : 0;
+        added += points > 0 ? points : 0;
+        removed -= points < 0 ? points : 0;
     }
-    ret.moved = given > taken ? given : taken;
+    ret.moved = added > removed ? added : removed;
     return ret;
 }
 
@@ -50,16 +52,16 @@ struct cell {
 static void fill_row(struct cell *row, const struct cell *next_row, const struct pool *p,
                      int64_t spare)
 {
-    for (int64_t units = p->least; units <= p->most; units++) {
-        int64_t takes = (units - p->least) * p->size;
-        int64_t changed = (units > p->now ? units - p->now : p->now - units) * p->size;
+    for (int64_t units = p->min; units <= p->max; units++) {
+        int64_t needed = (units - p->min) * p->size;
+        int64_t changed = (units > p->current ? units - p->current : p->current - units) * p->size;
         worth net = gain_of(p, units) - cost_of(p, units);
 
-        for (int64_t points = takes; points <= spare; points++) {
-            const struct cell *rest = &next_row[points - takes];
+        for (int64_t points = needed; points <= spare; points++) {
+            const struct cell *rest = &next_row[points - needed];
             struct cell c = {net + rest->net, changed + rest->changed, units};
 
-            if (units == p->least || c.net > row[points].net ||
+            if (units == p->min || c.net > row[points].net ||
                 (c.net == row[points].net && c.changed <= row[points].changed))
                 row[points] = c;
         }
@@ -71,7 +73,7 @@ struct allocation allocation_best(const struct pool pools[PROTOCOLS], int64_t ca
     int64_t spare = capacity, units[PROTOCOLS];
 
     for (size_t i = 0; i < PROTOCOLS; i++)
-        spare -= pools[i].least * pools[i].size;
+        spare -= pools[i].min * pools[i].size;
     assert(spare >= 0 && capacity <= CAPACITY_POINTS_MAX);
     size_t width = (size_t)spare + 1;
     struct cell *table = mem_alloc((PROTOCOLS + 1) * width * sizeof(*table));
@@ -80,10 +82,10 @@ struct allocation allocation_best(const struct pool pools[PROTOCOLS], int64_t ca
         fill_row(table + i * width, table + (i + 1) * width, &pools[i], spare);
     for (size_t i = 0; i < PROTOCOLS; i++) {
         units[i] = table[i * width + (size_t)spare].units;
-        spare -= (units[i] - pools[i].least) * pools[i].size;
+        spare -= (units[i] - pools[i].min) * pools[i].size;
     }
     mem_free(table);
-    return allocation_of(pools, units);
+    return allocation_evaluate(pools, units);
 }
 
 /* ---- moves between two pools ---- */
@@ -91,24 +93,24 @@ struct allocation allocation_best(const struct pool pools[PROTOCOLS], int64_t ca
 /* Takes `removed` units from one pool, and gives the other as many as fit into the freed points. Changes nothing if
  * none fits. */
 static struct allocation shift_units(const struct pool pools[PROTOCOLS], size_t from, size_t to,
-                                     int64_t taken)
+                                     int64_t removed)
 {
-    int64_t given = taken * pools[from].size / pools[to].size, units[PROTOCOLS];
+    int64_t added = removed * pools[from].size / pools[to].size, units[PROTOCOLS];
 
-    given = given < pools[to].most - pools[to].now ? given : pools[to].most - pools[to].now;
+    added = added < pools[to].max - pools[to].current ? added : pools[to].max - pools[to].current;
     for (size_t i = 0; i < PROTOCOLS; i++)
-        units[i] = pools[i].now;
-    units[from] -= given ? taken : 0;
-    units[to] += given;
-    return allocation_of(pools, units);
+        units[i] = pools[i].current;
+    units[from] -= added ? removed : 0;
+    units[to] += added;
+    return allocation_evaluate(pools, units);
 }
 
 struct allocation allocation_between(const struct pool pools[PROTOCOLS], size_t from, size_t to)
 {
     struct allocation best = shift_units(pools, from, to, 0);
 
-    for (int64_t taken = 1; taken <= pools[from].now - pools[from].least; taken++) {
-        struct allocation a = shift_units(pools, from, to, taken);
+    for (int64_t removed = 1; removed <= pools[from].current - pools[from].min; removed++) {
+        struct allocation a = shift_units(pools, from, to, removed);
 
         if (!best.moved || a.gain - a.cost > best.gain - best.cost)
             best = a;
@@ -118,8 +120,8 @@ struct allocation allocation_between(const struct pool pools[PROTOCOLS], size_t 
 
 static bool earns_more(const struct pool *a, const struct pool *b)
 {
-    return (money)curve_at(&a->curve, a->now) * b->now * b->size >
-           (money)curve_at(&b->curve, b->now) * a->now * a->size;
+    return (money)curve_at(&a->curve, a->current) * b->current * b->size >
+           (money)curve_at(&b->curve, b->current) * a->current * a->size;
 }
 
 struct allocation allocation_greedy(const struct pool pools[PROTOCOLS])
@@ -128,14 +130,14 @@ struct allocation allocation_greedy(const struct pool pools[PROTOCOLS])
     struct allocation stay = shift_units(pools, 0, 1, 0);
 
     for (const struct pool *p = pools; p < pools + PROTOCOLS; p++) {
-        if (p->now > p->least && (!worst || earns_more(worst, p)))
+        if (p->current > p->min && (!worst || earns_more(worst, p)))
             worst = p;
-        if (p->now && p->now < p->most && (!best || earns_more(p, best)))
+        if (p->current && p->current < p->max && (!best || earns_more(p, best)))
             best = p;
     }
     if (!worst || !best || worst == best)
         return stay;
-    int64_t tenth = (worst->now + 9) / 10, spare = worst->now - worst->least;
+    int64_t tenth = (worst->current + 9) / 10, spare = worst->current - worst->min;
     struct allocation a = shift_units(pools, (size_t)(worst - pools), (size_t)(best - pools),
                                       tenth < spare ? tenth : spare);
 

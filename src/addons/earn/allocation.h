@@ -36,11 +36,11 @@ worth curve_at(const struct curve *c, int64_t units); /* up to UNITS_MAX */
 
 struct pool {
     struct curve curve;
-    int64_t now, least, most, size;
+    int64_t current, min, max, size;
     /* The one-time costs of a change, as hourly amounts spread over the planning horizon. */
-    int64_t late_ppm; /* Fraction of the gain that is lost while new units start up. */
-    worth forfeit;    /* For each removed unit. */
-    worth restart;    /* for any change */
+    int64_t startup_loss_ppm; /* Fraction of the gain that is lost while new units start up. */
+    worth removal_cost;       /* For each removed unit. */
+    worth restart_cost;       /* for any change */
 };
 
 struct allocation {
@@ -50,7 +50,8 @@ struct allocation {
 };
 
 /* Evaluates the given units. */
-struct allocation allocation_of(const struct pool pools[PROTOCOLS], const int64_t units[PROTOCOLS]);
+struct allocation allocation_evaluate(const struct pool pools[PROTOCOLS],
+                                      const int64_t units[PROTOCOLS]);
 struct allocation allocation_best(const struct pool pools[PROTOCOLS], int64_t capacity);
 /* Returns the best move from one pool to another, even if it loses money. Moves nothing if their limits forbid it. */
 struct allocation allocation_between(const struct pool pools[PROTOCOLS], size_t from, size_t to);

@@ -111,7 +111,7 @@ static void spread_earnings(struct cashbook *b, money m, int64_t from_s, int64_t
 
 /* ---- readings ---- */
 
-static void enter_months(struct cashbook *b, const struct reading *r, int64_t now_s)
+static void add_monthly_reading(struct cashbook *b, const struct reading *r, int64_t now_s)
 {
     int64_t month = month_of(now_s), begin_s = month_begin_s(month);
 
@@ -144,8 +144,8 @@ static money stakes_earned(const struct reading *was, const struct reading *now)
     return money_clamp(ret);
 }
 
-void cashbook_enter(struct cashbook *b, const struct account *a, const struct reading *r,
-                    int64_t now_s)
+void cashbook_add_reading(struct cashbook *b, const struct account *a, const struct reading *r,
+                          int64_t now_s)
 {
     enum counting counter = adapters[a->protocol]->counter;
     bool same_node = b->at_s && bytes_equal_str(bytes_str(b->last.node), r->node);
@@ -154,7 +154,7 @@ void cashbook_enter(struct cashbook *b, const struct account *a, const struct re
     /* The previous poller's clock may have been ahead. */
     now_s = now_s > b->at_s ? now_s : b->at_s;
     if (same_node && counter == COUNTS_MONTH) {
-        enter_months(b, r, now_s);
+        add_monthly_reading(b, r, now_s);
     } else if (same_node && counter == COUNTS_STAKES) {
         spread_earnings(b, stakes_earned(&b->last, r), b->at_s, now_s);
     } else if (same_node && r->counted >= b->last.counted) {
@@ -171,7 +171,7 @@ void cashbook_enter(struct cashbook *b, const struct account *a, const struct re
     b->trouble[0] = 0;
 }
 
-void cashbook_fail(struct cashbook *b, const char *trouble, int64_t now_s)
+void cashbook_add_failure(struct cashbook *b, const char *trouble, int64_t now_s)
 {
     b->tried_s = now_s;
     b->failures++;

@@ -37,9 +37,9 @@ struct cashbook {    /* A zeroed struct is empty. */
 
 extern const struct stored_field cashbook_fields[];
 
-void cashbook_enter(struct cashbook *b, const struct account *a, const struct reading *r,
-                    int64_t now_s);
-void cashbook_fail(struct cashbook *b, const char *trouble, int64_t now_s);
+void cashbook_add_reading(struct cashbook *b, const struct account *a, const struct reading *r,
+                          int64_t now_s);
+void cashbook_add_failure(struct cashbook *b, const char *trouble, int64_t now_s);
 /* Schedules the next poll after a reading or failure: the account's interval, with exponential backoff after
  * failures, or the node's `retry_s` if longer. `random` adds up to 10 % jitter. */
 void cashbook_schedule(struct cashbook *b, const struct account *a, int64_t retry_s,

@@ -25,24 +25,24 @@ int64_t desk_size_class(int64_t moved, int64_t capacity)
 
 int64_t desk_confidence_ppm(const struct desk *d, int64_t size_class)
 {
-    int64_t n = 0, came_true = 0;
+    int64_t n = 0, successes = 0;
 
     for (const char *c = d->tracks[size_class].outcomes; *c; c++, n++)
-        came_true += *c == '1';
-    return n < DESK_OUTCOMES_MIN ? 0 : came_true * MILLION / n;
+        successes += *c == '1';
+    return n < DESK_OUTCOMES_MIN ? 0 : successes * MILLION / n;
 }
 
 /* Appends to the track record, and stores in r->trial whether the predicted gain was achieved. */
-static void record_outcome(struct desk *d, struct reallocation *r, bool came_true)
+static void record_outcome(struct desk *d, struct reallocation *r, bool succeeded)
 {
     char *outcomes = d->tracks[r->size_class].outcomes;
     size_t n = bytes_str(outcomes).len;
 
     if (n == DESK_OUTCOMES_MAX)
         memmove(outcomes, outcomes + 1, --n);
-    outcomes[n] = came_true ? '1' : '0';
+    outcomes[n] = succeeded ? '1' : '0';
     outcomes[n + 1] = 0;
-    r->trial = came_true ? PREDICTION_MET : PREDICTION_MISSED;
+    r->trial = succeeded ? PREDICTION_MET : PREDICTION_MISSED;
 }
 
 static void evaluate_outcome(struct desk *d, struct reallocation *r, const money rates[PROTOCOLS])
@@ -63,8 +63,8 @@ static void evaluate_outcome(struct desk *d, struct reallocation *r, const money
             s->measured = 1;
         }
         known = known && s->measured &&
-                money_worth(&step_worth, s->gained, adapters[s->protocol]->currency.scale,
-                            rates[s->protocol]);
+                money_to_worth(&step_worth, s->gained, adapters[s->protocol]->currency.scale,
+                               rates[s->protocol]);
         gained += step_worth;
     }
     if (known)
@@ -81,13 +81,13 @@ void desk_update(struct desk *d, const struct earn_snapshot *s, const money rate
         if (r->trial == PREDICTION_OPEN && r->state == MOVE_DONE)
             evaluate_outcome(d, r, rates);
         else if (r->trial == PREDICTION_OPEN && r->state == MOVE_UNDONE)
-            record_outcome(d, r, /* came_true= */ false);
+            record_outcome(d, r, /* succeeded= */ false);
     }
 }
 
 /* ---- moves ---- */
 
-struct reallocation *desk_add(struct desk *d)
+struct reallocation *desk_add_move(struct desk *d)
 {
     if (d->moves_n == DESK_MOVES)
         memmove(d->moves, d->moves + 1, --d->moves_n * sizeof(*d->moves));
@@ -114,8 +114,8 @@ bool rates_read(money ret[PROTOCOLS], const char *currency, struct bytes text)
         const char *code = adapters[i]->currency.code;
 
         if (bytes_equal_str(bytes_str(code), currency))
-            ret[i] = money_whole(RATE_SCALE);
-        else if (!raw_money(&ret[i], raw_member(object, code, &mem), RATE_SCALE, &mem) ||
+            ret[i] = money_pow10(RATE_SCALE);
+        else if (!raw_read_money(&ret[i], raw_member(object, code, &mem), RATE_SCALE, &mem) ||
                  ret[i] < 0)
             ret[i] = 0;
     }

@@ -34,7 +34,7 @@ extern const struct stored_field desk_fields[];
 /* Updates the measurements, and evaluates the proposals whose outcome is now known. */
 void desk_update(struct desk *d, const struct earn_snapshot *s, const money rates[PROTOCOLS]);
 
-struct reallocation *desk_add(struct desk *d);       /* Appends an empty move. */
+struct reallocation *desk_add_move(struct desk *d);  /* Appends an empty move. */
 struct reallocation *desk_find_open(struct desk *d); /* The unfinished reallocation, or NULL. */
 
 /* Returns 0 for up to a tenth of the capacity, 1 for up to a quarter, and otherwise 2. */

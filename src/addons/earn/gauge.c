@@ -72,7 +72,7 @@ static size_t level_index(const struct gauge *g)
     return at;
 }
 
-static struct level *level_now(struct gauge *g, int64_t now_s)
+static struct level *find_or_add_level(struct gauge *g, int64_t now_s)
 {
     evict_levels(g, now_s, CURVE_POINTS_MAX - 1);
     size_t at = level_index(g);
@@ -105,17 +105,18 @@ static void scale_levels(struct gauge *g, money from, money to)
 
 static void record_sample(struct gauge *g, money hourly, int64_t now_s)
 {
-    struct level *l = level_now(g, now_s);
-    int64_t off_ppm = relative_diff_ppm(hourly, l->hourly), usual_ppm = JUMP_FACTOR * g->stray_ppm;
-    bool stayed = g->measured_s && l->measures, jumped = off_ppm > usual_ppm;
+    struct level *l = find_or_add_level(g, now_s);
+    int64_t deviation_ppm = relative_diff_ppm(hourly, l->hourly),
+            usual_ppm = JUMP_FACTOR * g->stray_ppm;
+    bool same_level = g->measured_s && l->measures, jumped = deviation_ppm > usual_ppm;
     /* The mean from an earlier stay at this level counts as one sample. After a jump it is discarded. */
-    int64_t weight = jumped ? 0 : stayed || !l->measures ? l->measures : 1;
+    int64_t weight = jumped ? 0 : same_level || !l->measures ? l->measures : 1;
     money mean = (l->hourly * weight + hourly) / (weight + 1);
 
-    if (stayed && (jumped || weight >= SAMPLES_STEADY))
+    if (same_level && (jumped || weight >= SAMPLES_STEADY))
         scale_levels(g, l->hourly, mean);
-    if (stayed) { /* Capped, so that one jump barely raises the noise estimate, but many do. */
-        int64_t counts_ppm = g->stray_ppm && jumped ? usual_ppm : off_ppm;
+    if (same_level) { /* Capped, so that one jump barely raises the noise estimate, but many do. */
+        int64_t counts_ppm = g->stray_ppm && jumped ? usual_ppm : deviation_ppm;
 
         g->stray_ppm += (counts_ppm - g->stray_ppm) / (g->stray_ppm ? SAMPLES_MAX : 1);
     }
@@ -134,13 +135,13 @@ bool gauge_hourly(money *ret, const struct gauge *g)
     return g->measured_s && (has || !g->units);
 }
 
-bool gauge_curve(struct curve *ret, const struct gauge *g, unsigned scale, money rate)
+bool gauge_build_curve(struct curve *ret, const struct gauge *g, unsigned scale, money rate)
 {
     *ret = (struct curve){0};
     for (size_t i = 0; i < g->levels_n; i++) {
         worth hourly;
 
-        if (!money_worth(&hourly, g->levels[i].hourly, scale, rate))
+        if (!money_to_worth(&hourly, g->levels[i].hourly, scale, rate))
             return false;
         curve_add(ret, g->levels[i].units, hourly);
     }
@@ -149,7 +150,7 @@ bool gauge_curve(struct curve *ret, const struct gauge *g, unsigned scale, money
 
 /* ---- measurements ---- */
 
-static const struct gauge_mark *mark_of(const struct gauge *g, int64_t account)
+static const struct gauge_mark *find_mark(const struct gauge *g, int64_t account)
 {
     for (size_t i = 0; i < g->marks_n; i++) {
         if (g->marks[i].account == account)
@@ -176,7 +177,7 @@ static void advance_measurement(struct gauge *g, enum protocol protocol,
             complete = false;
             continue;
         }
-        const struct gauge_mark *m = mark_of(g, a->id);
+        const struct gauge_mark *m = find_mark(g, a->id);
 
         ended[n] = (struct gauge_mark){a->id, b->at_s, b->earned};
         begun[n] = m ? *m : ended[n];

@@ -56,6 +56,6 @@ void gauge_update(struct gauge *g, enum protocol protocol, const struct earn_sna
 /* Gets the hourly earnings at the current level. Returns false if they were not measured since the last change. */
 bool gauge_hourly(money *ret, const struct gauge *g);
 /* Builds the earnings curve. Returns false if the levels cannot be converted at this rate. */
-bool gauge_curve(struct curve *ret, const struct gauge *g, unsigned scale, money rate);
+bool gauge_build_curve(struct curve *ret, const struct gauge *g, unsigned scale, money rate);
 
 #endif

@@ -3,7 +3,7 @@
 #define DIGITS_MAX   400 /* Longest accepted input. */
 #define EXPONENT_MAX 1000
 
-money money_whole(unsigned scale)
+money money_pow10(unsigned scale)
 {
     money ret = 1;
 
@@ -90,13 +90,13 @@ void money_write(struct buf *out, money m, unsigned scale)
 money money_rescale(money m, unsigned from, unsigned to)
 {
     if (to >= from)
-        return m * money_whole(to - from);
-    money by = money_whole(from - to);
+        return m * money_pow10(to - from);
+    money by = money_pow10(from - to);
 
     return (m + (m < 0 ? -by : by) / 2) / by;
 }
 
-bool money_worth(worth *ret, money m, unsigned scale, money rate)
+bool money_to_worth(worth *ret, money m, unsigned scale, money rate)
 {
     /* Keeps the product within 128 bits. */
     unsigned fine = scale < RATE_SCALE ? scale : RATE_SCALE;

@@ -23,7 +23,7 @@ struct currency {
 /* Far enough below 2^127 to be multiplied by the seconds of a year. */
 #define MONEY_MAX ((money)WORTH_MAX * WORTH_MAX)
 
-money money_whole(unsigned scale); /* 10^scale */
+money money_pow10(unsigned scale); /* 10^scale */
 money money_clamp(money m);        /* To the range of plus or minus MONEY_MAX. */
 
 /* Parses a JSON number, rounded to the nearest minor unit. Returns false if it is invalid or exceeds MONEY_MAX. */
@@ -34,6 +34,6 @@ void money_write(struct buf *out, money m, unsigned scale);
 money money_rescale(money m, unsigned from, unsigned to);
 
 /* Converts to the user's currency. Returns false if the rate is missing (0), or the result exceeds WORTH_MAX. */
-bool money_worth(worth *ret, money m, unsigned scale, money rate);
+bool money_to_worth(worth *ret, money m, unsigned scale, money rate);
 
 #endif

@@ -86,7 +86,7 @@ static void check_pool(struct notices *n, const struct gauge *g, const struct ea
         return;
     if (hourly <= 0)
         raise_notice(n, "low", a->name, "it earns nothing", s->now_s);
-    else if (money_worth(&value, hourly, a->currency.scale, rate) &&
+    else if (money_to_worth(&value, hourly, a->currency.scale, rate) &&
              value < s->terms->pools[protocol].low)
         raise_notice(n, "low", a->name, "it earns less per hour than its setting `low`", s->now_s);
 }

@@ -20,7 +20,7 @@ static int64_t max_of(int64_t a, int64_t b)
 
 /* Totals over a pool's accounts. */
 struct holdings {
-    money held;
+    money withheld;
     int64_t slots; /* Instances beyond this number have no account to measure them. */
 };
 
@@ -33,22 +33,22 @@ static struct holdings holdings_of(const struct earn_snapshot *s, enum protocol 
 
         if (a->protocol != protocol)
             continue;
-        ret.held += snapshot_account_is_idle(s, i) ? 0 : s->books[i].last.held;
+        ret.withheld += snapshot_account_is_idle(s, i) ? 0 : s->books[i].last.held;
         ret.slots = max_of(ret.slots, a->slot < 0 ? UNITS_MAX : a->slot + 1);
     }
     return ret;
 }
 
-static void set_costs(struct pool *p, const struct pool_terms *t, worth held, int64_t horizon_s)
+static void set_costs(struct pool *p, const struct pool_terms *t, worth withheld, int64_t horizon_s)
 {
     if (t->step_millis) { /* A new CPU limit restarts all nodes, but removes none. */
-        p->restart = (worth)((money)max_of(curve_at(&p->curve, p->now), 0) *
-                             min_of(t->restart_s, horizon_s) / horizon_s);
+        p->restart_cost = (worth)((money)max_of(curve_at(&p->curve, p->current), 0) *
+                                  min_of(t->restart_s, horizon_s) / horizon_s);
         return;
     }
-    p->late_ppm = min_of(t->vetting_s + t->restart_s, horizon_s) * MILLION / horizon_s;
-    if (p->now && held > 0)
-        p->forfeit = (worth)((money)held * HOUR_S / horizon_s / p->now);
+    p->startup_loss_ppm = min_of(t->vetting_s + t->restart_s, horizon_s) * MILLION / horizon_s;
+    if (p->current && withheld > 0)
+        p->removal_cost = (worth)((money)withheld * HOUR_S / horizon_s / p->current);
 }
 
 /* Fills in *p as far as possible. Returns why the pool is excluded, or NULL. */
@@ -59,14 +59,15 @@ static const char *make_pool(struct pool *p, enum protocol protocol, const struc
     const struct earn_pool_status *status = &s->statuses[protocol];
     unsigned scale = adapters[protocol]->currency.scale;
     struct holdings totals = holdings_of(s, protocol);
-    worth held = 0;
+    worth withheld = 0;
 
     *p = (struct pool){.size = t->size};
     if (!status->exists)
         return t->service[0] ? "its service is not running, or has no count or limit to change"
                              : "it has no service";
-    p->now = p->least = p->most = status->units;
-    if (!gauge_curve(&p->curve, g, scale, rate) || !money_worth(&held, totals.held, scale, rate))
+    p->current = p->min = p->max = status->units;
+    if (!gauge_build_curve(&p->curve, g, scale, rate) ||
+        !money_to_worth(&withheld, totals.withheld, scale, rate))
         return "its rate is missing";
     if (!status->healthy)
         return "not all of its instances are healthy";
@@ -74,12 +75,13 @@ static const char *make_pool(struct pool *p, enum protocol protocol, const struc
         return "it is still being measured";
     if (g->changed_s && s->now_s - g->changed_s < s->terms->hold_s)
         return "it was changed a short while ago";
-    int64_t tried = g->levels[g->levels_n - 1].units;
-    int64_t reach = min_of(tried + max_of(tried / 4, 1), t->step_millis ? UNITS_MAX : totals.slots);
+    int64_t largest = g->levels[g->levels_n - 1].units;
+    int64_t reach =
+        min_of(largest + max_of(largest / 4, 1), t->step_millis ? UNITS_MAX : totals.slots);
 
-    p->least = min_of(p->now, max_of(t->least, t->step_millis ? 1 : 0));
-    p->most = max_of(p->now, min_of(t->most, reach));
-    set_costs(p, t, held, s->terms->horizon_s);
+    p->min = min_of(p->current, max_of(t->least, t->step_millis ? 1 : 0));
+    p->max = max_of(p->current, min_of(t->most, reach));
+    set_costs(p, t, withheld, s->terms->horizon_s);
     return NULL;
 }
 
@@ -94,7 +96,7 @@ static size_t moves_this_hour(const struct desk *d, int64_t now_s)
     return n;
 }
 
-static bool failed_lately(const struct desk *d, const struct earn_snapshot *s)
+static bool has_recent_failure(const struct desk *d, const struct earn_snapshot *s)
 {
     const struct reallocation *last = d->moves_n ? &d->moves[d->moves_n - 1] : NULL;
 
@@ -113,8 +115,9 @@ static enum verdict decide_verdict(struct proposal *p, const struct desk *d,
         SET_REASON(p->why, "the net gain is not above the threshold");
     else if ((money)net * MILLION <= (money)p->hourly * t->gain_ppm)
         SET_REASON(p->why, "the net gain is too small relative to current earnings");
-    else if (moves_this_hour(d, s->now_s) >= MOVES_AN_HOUR)
-        SET_REASON(p->why, "there were %d reallocations in the last hour already", MOVES_AN_HOUR);
+    else if (moves_this_hour(d, s->now_s) >= MOVES_PER_HOUR_MAX)
+        SET_REASON(p->why, "there were %d reallocations in the last hour already",
+                   MOVES_PER_HOUR_MAX);
     if (p->why[0])
         return VERDICT_REFUSED;
     if (!t->automatic)
@@ -122,10 +125,10 @@ static enum verdict decide_verdict(struct proposal *p, const struct desk *d,
     else if (p->confidence_ppm < t->confidence_ppm || !p->confidence_ppm)
         SET_REASON(p->why,
                    "too few proposals of this size have proved accurate to apply it automatically");
-    else if (failed_lately(d, s))
+    else if (has_recent_failure(d, s))
         SET_REASON(p->why,
                    "the last reallocation failed, so automatic reallocation is paused for a while");
-    return p->why[0] ? VERDICT_OFFERED : VERDICT_TAKEN;
+    return p->why[0] ? VERDICT_OFFERED : VERDICT_AUTOMATIC;
 }
 
 void proposal_make(struct proposal *ret, const struct desk *d, const struct earn_snapshot *s,
@@ -137,13 +140,13 @@ void proposal_make(struct proposal *ret, const struct desk *d, const struct earn
     for (int i = 0; i < PROTOCOLS; i++) {
         struct pool *p = &ret->pools[i];
 
-        ret->fixed[i] = make_pool(p, (enum protocol)i, &d->gauges[i], s, rates[i]);
-        now[i] = p->now;
-        ret->used += p->now * p->size;
-        ret->hourly += curve_at(&p->curve, p->now);
+        ret->why_excluded[i] = make_pool(p, (enum protocol)i, &d->gauges[i], s, rates[i]);
+        now[i] = p->current;
+        ret->used += p->current * p->size;
+        ret->hourly += curve_at(&p->curve, p->current);
     }
     ret->capacity = s->terms->capacity ? s->terms->capacity : ret->used;
-    ret->best = ret->greedy = allocation_of(ret->pools, now);
+    ret->best = ret->greedy = allocation_evaluate(ret->pools, now);
     if (ret->used > min_of(ret->capacity, CAPACITY_POINTS_MAX)) {
         SET_REASON(ret->why, "the pools have %" PRId64 " points, and the capacity is %" PRId64,
                    ret->used, min_of(ret->capacity, CAPACITY_POINTS_MAX));
@@ -166,17 +169,17 @@ bool proposal_allows(const struct proposal *p, const struct earn_snapshot *s,
     why[0] = 0;
     for (size_t i = 0; i < PROTOCOLS && !why[0]; i++) {
         const struct pool_terms *t = &s->terms->pools[i];
-        int64_t least = max_of(t->least, t->step_millis ? 1 : 0);
+        int64_t min_units = max_of(t->least, t->step_millis ? 1 : 0);
 
         used += units[i] * t->size;
-        if (units[i] == p->pools[i].now)
+        if (units[i] == p->pools[i].current)
             continue;
         changes = true;
         if (!s->statuses[i].exists)
-            SET_REASON(why, "%s cannot be changed: %s", adapters[i]->name, p->fixed[i]);
-        else if (units[i] < least || units[i] > t->most)
+            SET_REASON(why, "%s cannot be changed: %s", adapters[i]->name, p->why_excluded[i]);
+        else if (units[i] < min_units || units[i] > t->most)
             SET_REASON(why, "%s may have from %" PRId64 " to %" PRId64 " units", adapters[i]->name,
-                       least, t->most);
+                       min_units, t->most);
     }
     if (!why[0] && !changes)
         SET_REASON(why, "that is already the current allocation");
@@ -207,7 +210,7 @@ static void add_step(struct reallocation *r, size_t protocol, int64_t units, con
 struct reallocation *proposal_begin(const struct proposal *p, struct desk *d,
                                     const struct earn_snapshot *s, const int64_t *units)
 {
-    struct reallocation *r = desk_add(d);
+    struct reallocation *r = desk_add_move(d);
     struct buf cause = {0};
 
     if (units) {
@@ -222,7 +225,7 @@ struct reallocation *proposal_begin(const struct proposal *p, struct desk *d,
         buf_printf(&cause, " %s an hour more", s->terms->currency);
     }
     for (size_t i = 0; i < PROTOCOLS; i++) {
-        if (units[i] != p->pools[i].now)
+        if (units[i] != p->pools[i].current)
             add_step(r, i, units[i], d, s);
     }
     reallocation_begin(r, buf_cstr(&cause), s->now_s);

@@ -9,17 +9,17 @@
 #include "addons/earn/allocation.h"
 #include "addons/earn/desk.h"
 
-#define MOVES_AN_HOUR 4
+#define MOVES_PER_HOUR_MAX 4
 
 enum verdict {
-    VERDICT_REFUSED, /* there is nothing to do, or a check forbids it */
-    VERDICT_OFFERED, /* A user may apply it. */
-    VERDICT_TAKEN,   /* It is applied automatically. */
+    VERDICT_REFUSED,   /* there is nothing to do, or a check forbids it */
+    VERDICT_OFFERED,   /* A user may apply it. */
+    VERDICT_AUTOMATIC, /* It is applied automatically. */
 };
 
 struct proposal {
     struct pool pools[PROTOCOLS];
-    const char *fixed[PROTOCOLS]; /* Why a pool is excluded, or NULL. */
+    const char *why_excluded[PROTOCOLS]; /* Why a pool is excluded, or NULL. */
     int64_t capacity, used;
     worth hourly; /* The pools' current earnings, as far as known. */
     struct allocation best, greedy;

@@ -11,7 +11,7 @@ struct bytes raw_validate(struct bytes text, struct arena *mem)
 {
     struct value v;
 
-    if (!text.len || json_value(&v, text, mem) != text.len)
+    if (!text.len || json_parse_value(&v, text, mem) != text.len)
         return (struct bytes){0};
     while (text.data[0] <= ' ')
         text = bytes_of(text.data + 1, text.len - 1);
@@ -32,7 +32,7 @@ struct bytes raw_member(struct bytes object, const char *name, struct arena *mem
     return (struct bytes){0};
 }
 
-bool raw_item(struct bytes list, size_t *at, struct bytes *ret, struct arena *mem)
+bool raw_next_item(struct bytes list, size_t *at, struct bytes *ret, struct arena *mem)
 {
     struct bytes name;
 
@@ -54,11 +54,11 @@ struct bytes raw_text(struct bytes value, struct arena *mem)
     struct value v = {0};
 
     if (starts_with(value, '"'))
-        json_value(&v, value, mem);
+        json_parse_value(&v, value, mem);
     return v.text;
 }
 
-bool raw_money(money *ret, struct bytes value, unsigned scale, struct arena *mem)
+bool raw_read_money(money *ret, struct bytes value, unsigned scale, struct arena *mem)
 {
     return money_read(ret, starts_with(value, '"') ? raw_text(value, mem) : value, scale);
 }

@@ -46,7 +46,7 @@ void reallocation_begin(struct reallocation *r, const char *cause, int64_t now_s
 {
     assert(r->steps_n > 0);
     r->at_s = now_s;
-    r->state = MOVE_GOING;
+    r->state = MOVE_RUNNING;
     r->begun = 1;
     text_sanitize(r->cause, sizeof(r->cause), bytes_str(cause));
 }
@@ -56,7 +56,7 @@ static void start_rollback(struct reallocation *r, const char *failure)
     if (!r->failure[0])
         text_sanitize(r->failure, sizeof(r->failure), bytes_str(failure));
     r->state = MOVE_UNDOING;
-    r->stored = r->stuck = r->given_up = false;
+    r->stored = r->undo_failed = r->store_failed = false;
     r->undone = 0;
 }
 
@@ -69,16 +69,16 @@ void reallocation_recover(struct reallocation *r)
 
 bool reallocation_is_open(const struct reallocation *r)
 {
-    return r->state == MOVE_GOING || r->state == MOVE_UNDOING;
+    return r->state == MOVE_RUNNING || r->state == MOVE_UNDOING;
 }
 
 struct move_task reallocation_next(const struct reallocation *r)
 {
-    if (r->given_up)
+    if (r->store_failed)
         return (struct move_task){.kind = MOVE_TASK_NONE};
     if (!r->stored)
         return (struct move_task){.kind = MOVE_TASK_STORE};
-    if (r->state == MOVE_GOING)
+    if (r->state == MOVE_RUNNING)
         return (struct move_task){MOVE_TASK_DO, &r->steps[r->begun - 1]};
     if (r->state == MOVE_UNDOING && r->undone < r->begun)
         return (struct move_task){MOVE_TASK_UNDO, &r->steps[r->begun - 1 - r->undone]};
@@ -91,9 +91,9 @@ void reallocation_report(struct reallocation *r, const char *failure)
 
     if (kind == MOVE_TASK_STORE) {
         r->stored = !failure;
-        r->given_up = failure != NULL;
+        r->store_failed = failure != NULL;
     } else if (kind == MOVE_TASK_UNDO) {
-        r->stuck = r->stuck || failure; /* The other steps are still rolled back. */
+        r->undo_failed = r->undo_failed || failure; /* The other steps are still rolled back. */
         r->undone++;
     } else if (failure) {
         start_rollback(r, failure);
@@ -104,7 +104,7 @@ void reallocation_report(struct reallocation *r, const char *failure)
         else
             r->state = MOVE_DONE;
     }
-    if (r->state == MOVE_UNDOING && r->stored && r->undone == r->begun && !r->stuck) {
+    if (r->state == MOVE_UNDOING && r->stored && r->undone == r->begun && !r->undo_failed) {
         r->state = MOVE_UNDONE;
         r->stored = false;
     }

@@ -15,7 +15,7 @@
 #include "addons/earn/stored.h"
 #include "addons/earn/terms.h"
 
-enum reallocation_state { MOVE_NONE, MOVE_GOING, MOVE_UNDOING, MOVE_DONE, MOVE_UNDONE };
+enum reallocation_state { MOVE_NONE, MOVE_RUNNING, MOVE_UNDOING, MOVE_DONE, MOVE_UNDONE };
 
 /* Whether the predicted gain was achieved. */
 enum prediction { PREDICTION_NONE, PREDICTION_OPEN, PREDICTION_MET, PREDICTION_MISSED };
@@ -44,7 +44,7 @@ struct reallocation {
     size_t steps_n;
 
     /* Runtime state of the executing host; not stored. */
-    bool stored, stuck, given_up;
+    bool stored, undo_failed, store_failed;
     int64_t undone;
 };
 

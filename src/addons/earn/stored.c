@@ -8,19 +8,19 @@
 
 static void write_list(struct buf *out, const struct stored_field *f, const char *value)
 {
-    size_t n = *(const size_t *)(const void *)(value + f->count_at);
+    size_t n = *(const size_t *)(const void *)(value + f->count_offset);
 
     buf_byte(out, '[');
     for (size_t i = 0; i < n; i++) {
         buf_str(out, i ? "," : "");
-        stored_write(out, f->fields, value + f->at + i * f->size);
+        stored_write(out, f->fields, value + f->offset + i * f->size);
     }
     buf_byte(out, ']');
 }
 
 static void write_field(struct buf *out, const struct stored_field *f, const char *value)
 {
-    const void *at = value + f->at;
+    const void *at = value + f->offset;
     struct value text;
 
     switch (f->kind) {
@@ -59,11 +59,12 @@ static bool read_object(char *ret, const struct stored_field *fields, struct byt
 
 static bool read_list(char *ret, const struct stored_field *f, struct bytes list, struct arena *mem)
 {
-    size_t *n = (size_t *)(void *)(ret + f->count_at), at = 0;
+    size_t *n = (size_t *)(void *)(ret + f->count_offset), at = 0;
     struct bytes item;
 
-    for (; raw_item(list, &at, &item, mem); ++*n) {
-        if (*n == (size_t)f->most || !read_object(ret + f->at + *n * f->size, f->fields, item, mem))
+    for (; raw_next_item(list, &at, &item, mem); ++*n) {
+        if (*n == (size_t)f->limit ||
+            !read_object(ret + f->offset + *n * f->size, f->fields, item, mem))
             return false;
     }
     return raw_is_list(list);
@@ -72,17 +73,17 @@ static bool read_list(char *ret, const struct stored_field *f, struct bytes list
 static bool read_field(char *ret, const struct stored_field *f, struct bytes value,
                        struct arena *mem)
 {
-    void *at = ret + f->at;
+    void *at = ret + f->offset;
     money number;
 
     switch (f->kind) {
     case STORED_NUMBER:
-        if (!money_read(&number, value, 0) || number < 0 || number > f->most)
+        if (!money_read(&number, value, 0) || number < 0 || number > f->limit)
             return false;
         *(int64_t *)at = (int64_t)number;
         return true;
     case STORED_MONEY:
-        return raw_money(at, value, 0, mem);
+        return raw_read_money(at, value, 0, mem);
     case STORED_TEXT:
         text_sanitize(at, f->size, raw_text(value, mem));
         return true;

@@ -12,27 +12,27 @@ enum stored_kind { STORED_NUMBER, STORED_MONEY, STORED_TEXT, STORED_ONE, STORED_
 struct stored_field { /* A table is terminated by a NULL name. */
     const char *name;
     enum stored_kind kind;
-    size_t at;
-    size_t size;  /* Size of a string buffer, or of a list item. */
-    int64_t most; /* Maximum of a number (a non-negative int64_t), or of a list's length. */
-    size_t count_at;
+    size_t offset;
+    size_t size;   /* Size of a string buffer, or of a list item. */
+    int64_t limit; /* Maximum of a number (a non-negative int64_t), or of a list's length. */
+    size_t count_offset;
     const struct stored_field *fields;
 };
 
 #define STORED_SIZE(type, field) sizeof(((struct type *)0)->field)
 #define STORED(type, field, as, ...)                                                               \
     {                                                                                              \
-        .name = #field, .kind = as, .at = offsetof(struct type, field), __VA_ARGS__                \
+        .name = #field, .kind = as, .offset = offsetof(struct type, field), __VA_ARGS__            \
     }
-#define STORED_NUMBER_OF(type, field, max) STORED(type, field, STORED_NUMBER, .most = (max))
-#define STORED_MONEY_OF(type, field)       STORED(type, field, STORED_MONEY, .most = 0)
+#define STORED_NUMBER_OF(type, field, max) STORED(type, field, STORED_NUMBER, .limit = (max))
+#define STORED_MONEY_OF(type, field)       STORED(type, field, STORED_MONEY, .limit = 0)
 #define STORED_TEXT_OF(type, field)                                                                \
     STORED(type, field, STORED_TEXT, .size = STORED_SIZE(type, field))
 #define STORED_ONE_OF(type, field, table) STORED(type, field, STORED_ONE, .fields = (table))
 /* An array whose length is in the size_t member FIELD_n. */
 #define STORED_LIST_OF(type, field, max, table)                                                    \
-    STORED(type, field, STORED_LIST, .size = STORED_SIZE(type, field[0]), .most = (max),           \
-           .count_at = offsetof(struct type, field##_n), .fields = (table))
+    STORED(type, field, STORED_LIST, .size = STORED_SIZE(type, field[0]), .limit = (max),          \
+           .count_offset = offsetof(struct type, field##_n), .fields = (table))
 
 void stored_write(struct buf *out, const struct stored_field *fields, const void *value);
 /* Returns false, with *ret zeroed, if the text is invalid. */

@@ -13,7 +13,7 @@
 
 struct analysis {
     const json_t *profile, *metrics;
-    double ms, cpu_ms;
+    double duration_ms, cpu_ms;
     json_t *findings;
 };
 
@@ -27,7 +27,7 @@ static void check_cpu(struct analysis *a)
     double queued_ms = profile_number(a->metrics, "queued_ms");
     double system_ms = profile_number(a->metrics, "system_ms");
 
-    if (a->cpu_ms >= NOTABLE * a->ms) {
+    if (a->cpu_ms >= NOTABLE * a->duration_ms) {
         json_t *top = top_functions(a, "cpu");
         const json_t *first = json_array_get(top, 0);
 
@@ -37,17 +37,17 @@ static void check_cpu(struct analysis *a)
                                                             profile_string(first, "name")));
         json_decref(top);
     }
-    if (profile_number(a->metrics, "busiest_ms") >= SATURATED * a->ms)
+    if (profile_number(a->metrics, "busiest_ms") >= SATURATED * a->duration_ms)
         json_array_append_new(
             a->findings,
             json_string("One thread is busy all the time, so more cores will not make it faster."));
-    if (a->cpu_ms >= NOTABLE * a->ms && system_ms >= a->cpu_ms / 2)
+    if (a->cpu_ms >= NOTABLE * a->duration_ms && system_ms >= a->cpu_ms / 2)
         json_array_append_new(
             a->findings,
             json_sprintf(
                 "Kernel: %.0f %% of its CPU time is spent in system calls and page faults.",
                 100 * system_ms / a->cpu_ms));
-    if (queued_ms >= NOTABLE * a->ms && queued_ms >= a->cpu_ms / 4)
+    if (queued_ms >= NOTABLE * a->duration_ms && queued_ms >= a->cpu_ms / 4)
         json_array_append_new(a->findings,
                               json_sprintf("Too few cores: it waited %.1f s for one, and ran %.1f "
                                            "s. The host is busy, or its limit is too low.",
@@ -72,7 +72,7 @@ static void check_waits(struct analysis *a, const char *wait_kind, const char *t
     }
     json_t *top = profile_sum_top(stacks, "waits");
 
-    if (ms >= NOTABLE * a->ms)
+    if (ms >= NOTABLE * a->duration_ms)
         json_array_append_new(
             a->findings, json_sprintf("%s: its threads %s for %.1f s, mostly in %s.", title, verb,
                                       ms / 1000, profile_string(json_array_get(top, 0), "name")));
@@ -96,22 +96,22 @@ static void check_memory(struct analysis *a)
                          *where ? "; new pages were mostly first used in " : "", where));
         json_decref(top);
     }
-    if (faults >= FAULTS_PER_MS * a->ms)
+    if (faults >= FAULTS_PER_MS * a->duration_ms)
         json_array_append_new(
             a->findings, json_sprintf("Paging: %.0f pages had to be read from disk. It may have "
                                       "too little memory.",
                                       faults));
 }
 
-json_t *bottlenecks_of(const json_t *profile)
+json_t *bottlenecks_find(const json_t *profile)
 {
     struct analysis a = {.profile = profile,
                          .metrics = json_object_get(profile, "figures"),
                          .findings = json_array()};
 
-    a.ms = profile_number(a.metrics, "ms");
+    a.duration_ms = profile_number(a.metrics, "ms");
     a.cpu_ms = profile_number(a.metrics, "user_ms") + profile_number(a.metrics, "system_ms");
-    if (a.ms > 0) {
+    if (a.duration_ms > 0) {
         check_cpu(&a);
         check_waits(&a, WAITS_DISK, "Disk", "waited for it");
         check_waits(&a, WAITS_OUTPUT, "Output", "waited for the other side to read");

@@ -7,6 +7,6 @@
 #include <jansson.h>
 
 /* Returns a new array of at least one sentence. */
-json_t *bottlenecks_of(const json_t *profile);
+json_t *bottlenecks_find(const json_t *profile);
 
 #endif

@@ -9,15 +9,15 @@
 struct frame {
     struct flame flame;
     struct flame *caller;
-    size_t caller_number, number;
+    size_t caller_id, id;
     size_t updated; /* tie-breaker: the frame that reached its weight first sorts first */
     TREE_ENTRY(frame) by_name;
 };
 
 static int compare_names(const struct frame *a, const struct frame *b)
 {
-    if (a->caller_number != b->caller_number)
-        return a->caller_number < b->caller_number ? -1 : 1;
+    if (a->caller_id != b->caller_id)
+        return a->caller_id < b->caller_id ? -1 : 1;
     return bytes_compare(a->flame.name, b->flame.name);
 }
 
@@ -33,14 +33,13 @@ struct frames {
 static struct frame *add_callee(struct frames *all, struct frame *caller, struct bytes name,
                                 double weight)
 {
-    struct frame key = {
-        .flame.name = name, .caller = &caller->flame, .caller_number = caller->number};
+    struct frame key = {.flame.name = name, .caller = &caller->flame, .caller_id = caller->id};
     struct frame *callee = TREE_FIND(frame_tree, &all->tree, &key);
 
     if (!callee) {
         callee = arena_alloc(all->mem, sizeof(*callee));
         *callee = key;
-        callee->number = ++all->count;
+        callee->id = ++all->count;
         TREE_INSERT(frame_tree, &all->tree, callee);
     }
     callee->flame.weight += weight;
@@ -48,7 +47,7 @@ static struct frame *add_callee(struct frames *all, struct frame *caller, struct
     return callee;
 }
 
-static int lightest_first(const void *a, const void *b)
+static int compare_weights(const void *a, const void *b)
 {
     const struct frame *x = *(struct frame *const *)a, *y = *(struct frame *const *)b;
 
@@ -64,7 +63,7 @@ static void link_callees(struct frames *all)
 
     TREE_FOREACH (frame, frame_tree, &all->tree)
         sorted[n++] = frame;
-    qsort(sorted, n, sizeof(struct frame *), lightest_first);
+    qsort(sorted, n, sizeof(struct frame *), compare_weights);
     for (size_t i = 0; i < n; i++) {
         sorted[i]->flame.next = sorted[i]->caller->first_callee;
         sorted[i]->caller->first_callee = &sorted[i]->flame;

@@ -139,7 +139,7 @@ static void show_part(struct buf *out, const struct part *part, const json_t *da
     arena_deinit(&mem);
 }
 
-void profile_page(struct buf *out, const json_t *report)
+void profile_page_render(struct buf *out, const json_t *report)
 {
     json_t *instance;
     size_t i;

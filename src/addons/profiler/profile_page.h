@@ -5,6 +5,6 @@
 
 #include <jansson.h>
 
-void profile_page(struct buf *out, const json_t *report);
+void profile_page_render(struct buf *out, const json_t *report);
 
 #endif

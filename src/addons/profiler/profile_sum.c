@@ -35,9 +35,9 @@ static void add_weight(json_t *sums, const char *key, size_t len, double weight)
 /* Returns the start of the frame that precedes the frame at `at`. */
 static const char *previous_frame(const char *stack, const char *at)
 {
-    const char *mark = at > stack ? memrchr(stack, ';', (size_t)(at - 1 - stack)) : NULL;
+    const char *separator = at > stack ? memrchr(stack, ';', (size_t)(at - 1 - stack)) : NULL;
 
-    return mark ? mark + 1 : stack;
+    return separator ? separator + 1 : stack;
 }
 
 /* Searches outwards from `frame` for the first named frame outside libc. Falls back to `frame`. */
@@ -81,7 +81,7 @@ static void add_total(json_t *sums, const char *stack, double weight)
     json_decref(seen);
 }
 
-static int by_weight(const void *a, const void *b)
+static int compare_weights(const void *a, const void *b)
 {
     const struct row *x = a, *y = b;
 
@@ -123,7 +123,7 @@ json_t *profile_sum_top(json_t *stacks, const char *kind)
         rows[n] = (struct row){key, json_number_value(weight)};
         total += rows[n++].weight;
     }
-    qsort(rows, n, sizeof(*rows), by_weight);
+    qsort(rows, n, sizeof(*rows), compare_weights);
     for (size_t i = 0; i < n && i < PROFILE_SUM_ROWS; i++)
         json_array_append_new(ret, row_to_json(&rows[i], totals, total));
     mem_free(rows);
@@ -146,7 +146,7 @@ static json_t *merge_stacks(const json_t *profiles, const char *kind)
     return json_pack("{s:o, s:o}", "top", profile_sum_top(stacks, kind), "stacks", stacks);
 }
 
-json_t *profile_sum(const json_t *profiles)
+json_t *profile_sum_merge(const json_t *profiles)
 {
     json_t *instances = json_array(), *p;
     size_t i;
@@ -155,7 +155,7 @@ json_t *profile_sum(const json_t *profiles)
         instances,
         json_pack("{s:s, s:s, s:s, s:O?, s:o, s:O?}", "name", profile_string(p, "name"), "host",
                   profile_string(p, "host"), "method", profile_string(p, "method"), "figures",
-                  json_object_get(p, "figures"), "bottlenecks", bottlenecks_of(p), "notes",
+                  json_object_get(p, "figures"), "bottlenecks", bottlenecks_find(p), "notes",
                   json_object_get(p, "notes")));
     return json_pack("{s:o, s:o, s:o, s:o}", "instances", instances, "cpu",
                      merge_stacks(profiles, "cpu"), "waits", merge_stacks(profiles, "waits"),

@@ -17,7 +17,7 @@
 #define PROFILE_SUM_ROWS 50u
 
 /* `profiles` is an array of profiles with `name` and `host` added. Returns a new reference. */
-json_t *profile_sum(const json_t *profiles);
+json_t *profile_sum_merge(const json_t *profiles);
 
 /* Builds the `top` table for stacks of the kind "cpu", "waits" or "memory". Returns a new reference. */
 json_t *profile_sum_top(json_t *stacks, const char *kind);

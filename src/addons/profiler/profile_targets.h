@@ -40,7 +40,7 @@ const char *profile_targets_add(struct profile_targets *all, const char *word,
  * was none. */
 void profile_target_receive(struct profile_target *t, enum wire_kind kind, const void *response);
 
-/* Returns a finished target's profile for profile_sum(), or NULL after appending the reason to *why. */
+/* Returns a finished target's profile for profile_sum_merge(), or NULL after appending the reason to *why. */
 json_t *profile_target_result(struct profile_target *t, struct buf *why);
 
 #endif

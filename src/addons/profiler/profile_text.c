@@ -4,7 +4,7 @@
 #include "addons/profiler/profile_sum.h"
 #include "formats/view/safe.h"
 
-#define BAR        20 /* width of a 100 % bar, in columns */
+#define BAR_WIDTH  20 /* width of a 100 % bar, in columns */
 #define INDENT_MAX 40u
 
 struct style {
@@ -25,23 +25,23 @@ static void write_size(struct buf *out, const char *prefix, const json_t *metric
 
 void profile_text_metrics(struct buf *out, const json_t *instance)
 {
-    const json_t *f = json_object_get(instance, "figures");
-    double ms = profile_number(f, "ms") > 0 ? profile_number(f, "ms") : 1;
-    double system_ms = profile_number(f, "system_ms");
+    const json_t *metrics = json_object_get(instance, "figures");
+    double ms = profile_number(metrics, "ms") > 0 ? profile_number(metrics, "ms") : 1;
+    double system_ms = profile_number(metrics, "system_ms");
 
     buf_printf(out,
                "CPU        %.0f %% of one core (%.0f %% in the kernel) for %.1f s; processes: "
                "%.0f, threads: %.0f\n",
-               100 * (profile_number(f, "user_ms") + system_ms) / ms, 100 * system_ms / ms,
-               ms / 1000, profile_number(f, "processes"), profile_number(f, "threads"));
-    write_size(out, "memory     ", f, "memory_first");
-    write_size(out, " at first, ", f, "memory_last");
-    write_size(out, " at the end, at most ", f, "memory_most");
-    write_size(out, "\nI/O        read ", f, "read");
-    write_size(out, " and wrote ", f, "written");
-    buf_printf(out, " in %.0f calls", profile_number(f, "io_calls"));
-    write_size(out, "; from disk ", f, "disk_read");
-    write_size(out, ", to disk ", f, "disk_written");
+               100 * (profile_number(metrics, "user_ms") + system_ms) / ms, 100 * system_ms / ms,
+               ms / 1000, profile_number(metrics, "processes"), profile_number(metrics, "threads"));
+    write_size(out, "memory     ", metrics, "memory_first");
+    write_size(out, " at first, ", metrics, "memory_last");
+    write_size(out, " at the end, at most ", metrics, "memory_most");
+    write_size(out, "\nI/O        read ", metrics, "read");
+    write_size(out, " and wrote ", metrics, "written");
+    buf_printf(out, " in %.0f calls", profile_number(metrics, "io_calls"));
+    write_size(out, "; from disk ", metrics, "disk_read");
+    write_size(out, ", to disk ", metrics, "disk_written");
     buf_byte(out, '\n');
 }
 
@@ -94,9 +94,9 @@ static void show_callees(struct buf *out, const struct flame *caller, double tot
 {
     for (const struct flame *f = caller->first_callee; f && f->weight >= min_fraction * total;
          f = f->next) {
-        int bar = (int)(BAR * f->weight / total + 0.5);
+        int bar = (int)(BAR_WIDTH * f->weight / total + 0.5);
 
-        buf_printf(out, "%5.1f %%  %-*.*s  %*s", 100 * f->weight / total, BAR, bar,
+        buf_printf(out, "%5.1f %%  %-*.*s  %*s", 100 * f->weight / total, BAR_WIDTH, bar,
                    "####################", (int)(depth < INDENT_MAX ? depth : INDENT_MAX), "");
         safe_line(out, f->name);
         buf_byte(out, '\n');
@@ -116,7 +116,7 @@ static void show_flame(struct buf *out, const json_t *part, const char *title, d
     arena_deinit(&mem);
 }
 
-void profile_text(struct buf *out, const json_t *report, bool wide)
+void profile_text_render(struct buf *out, const json_t *report, bool wide)
 {
     struct style style = wide ? (struct style){PROFILE_SUM_ROWS, 0.01} : (struct style){10, 0.05};
     const json_t *cpu = json_object_get(report, "cpu"), *waits = json_object_get(report, "waits");

@@ -6,7 +6,7 @@
 #include <jansson.h>
 
 /* `wide`: with more rows and frames, and flame graphs of waits and memory too. */
-void profile_text(struct buf *out, const json_t *report, bool wide);
+void profile_text_render(struct buf *out, const json_t *report, bool wide);
 /* Writes the CPU stacks in the folded format of other flame graph tools: one stack per line, with its microseconds. */
 void profile_text_folded(struct buf *out, const json_t *report);
 /* Writes an instance's CPU, memory and I/O metrics, one line each. */

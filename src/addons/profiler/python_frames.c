@@ -68,14 +68,15 @@ static void set_layout(struct python *p, const struct python_layout *layout)
 
 struct python python_find(struct unwinder *u, pid_t pid)
 {
-    struct python p = {.pid = pid, .runtime = unwinder_symbol(u, "python", "_PyRuntime")};
+    struct python p = {.pid = pid, .runtime = unwinder_find_symbol(u, "python", "_PyRuntime")};
 
     if (!p.runtime || sizeof(void *) != sizeof(uint64_t))
         return p;
-    uint64_t version = peek_word(&p, unwinder_symbol(u, "python", "Py_Version")) >> 16;
+    uint64_t version = peek_word(&p, unwinder_find_symbol(u, "python", "Py_Version")) >> 16;
 
-    p.code_type = unwinder_symbol(u, "python", "PyCode_Type");
-    p.file = unwinder_file_of(u, unwinder_symbol(u, "python", "_PyEval_EvalFrameDefault"));
+    p.code_type = unwinder_find_symbol(u, "python", "PyCode_Type");
+    p.file_base =
+        unwinder_file_base(u, unwinder_find_symbol(u, "python", "_PyEval_EvalFrameDefault"));
     for (size_t i = 0; i < sizeof(layouts) / sizeof(layouts[0]); i++) {
         if (layouts[i].version == version)
             set_layout(&p, &layouts[i]);
@@ -134,7 +135,7 @@ static const char *peek_function_name(const struct python *p, uint64_t address, 
                         slash ? slash + 1 : path);
 }
 
-static uint64_t top_frame(const struct python *p, pid_t ns_tid)
+static uint64_t find_top_frame(const struct python *p, pid_t ns_tid)
 {
     const struct python_layout *l = p->layout;
     uint64_t thread =
@@ -151,10 +152,10 @@ static uint64_t top_frame(const struct python *p, pid_t ns_tid)
     return 0;
 }
 
-unsigned python_frames(const struct python *p, pid_t ns_tid, const char *ret[UNWINDER_DEPTH],
-                       struct arena *mem)
+unsigned python_read_frames(const struct python *p, pid_t ns_tid, const char *ret[UNWINDER_DEPTH],
+                            struct arena *mem)
 {
-    uint64_t at = p->layout ? top_frame(p, ns_tid) : 0;
+    uint64_t at = p->layout ? find_top_frame(p, ns_tid) : 0;
     uint8_t frame[FRAME_BYTES];
     unsigned n = 0;
 

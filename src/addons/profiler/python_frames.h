@@ -14,7 +14,7 @@ struct python {
     uint64_t runtime;                   /* address of _PyRuntime; 0 if the process is not Python */
     const struct python_layout *layout; /* NULL if this Python is unsupported */
     uint64_t code_type;
-    uint64_t file; /* unwinder_file_of() for the interpreter's code */
+    uint64_t file_base; /* unwinder_file_base() for the interpreter's code */
     uint64_t interpreters_offset, threads_offset;
 };
 
@@ -22,7 +22,7 @@ struct python python_find(struct unwinder *u, pid_t pid);
 
 /* Fills `ret` with "FUNCTION (FILE)" strings in `mem`, innermost first, and returns their count. `ns_tid` comes from
  * task_ns_tid(). */
-unsigned python_frames(const struct python *p, pid_t ns_tid, const char *ret[UNWINDER_DEPTH],
-                       struct arena *mem);
+unsigned python_read_frames(const struct python *p, pid_t ns_tid, const char *ret[UNWINDER_DEPTH],
+                            struct arena *mem);
 
 #endif

@@ -31,10 +31,10 @@ struct thread {
     struct task_state state;
     struct task_times first, last;
     struct perf_ring ring;
-    bool no_ring;        /* no perf ring is available, so sample through /proc */
-    bool active;         /* was running at the last scan, or had run since the scan before */
-    uint64_t sampled_us; /* without a ring: CPU time at the last sample */
-    struct buf wait;     /* stack in which it slept at the last scan; empty if it was running */
+    bool no_ring;          /* no perf ring is available, so sample through /proc */
+    bool active;           /* was running at the last scan, or had run since the scan before */
+    uint64_t sampled_us;   /* without a ring: CPU time at the last sample */
+    struct buf wait_stack; /* stack in which it slept at the last scan; empty if it was running */
     uint64_t scan;
     UT_hash_handle hh;
 };
@@ -47,9 +47,9 @@ struct sampler {
     kith_time now_us, scanned_us;
     unsigned rings;
     int ring_error; /* errno of the last failed perf_ring_open() */
-    bool any_ring, unreadable, unstoppable, unsupported_python, too_many;
+    bool any_ring, unreadable, ptrace_failed, unsupported_python, too_many_threads;
     json_t *cpu, *waits, *memory;
-    uint64_t counts[TASK_COUNTS], queued_us, busiest_us, lost;
+    uint64_t counts[TASK_COUNTS], queued_us, busiest_us, lost_samples;
     uint64_t resident, memory_first, memory_last, memory_peak;
     unsigned processes_peak, threads_peak;
     struct buf stack;
@@ -66,7 +66,7 @@ static void fold_stack(struct sampler *s, struct thread *t, const struct snapsho
     s->unsupported_python =
         s->unsupported_python || (stacks->python.runtime && !stacks->python.layout);
     if (!stacks->unwinder && !s->unreadable)
-        s->unreadable = task_state(stacks->pid, t->tid).letter && s->scan == 1;
+        s->unreadable = task_read_state(stacks->pid, t->tid).letter && s->scan == 1;
 }
 
 /* ---- running threads ---- */
@@ -75,9 +75,9 @@ static void drain_ring(struct sampler *s, struct thread *t)
 {
     struct perf_sample sample;
 
-    while (perf_ring_next(&t->ring, &sample, &s->snapshot, &s->lost)) {
+    while (perf_ring_next(&t->ring, &sample, &s->snapshot, &s->lost_samples)) {
         fold_stack(s, t, &s->snapshot, &s->stack);
-        stacks_count(sample.fault ? s->memory : s->cpu, buf_cstr(&s->stack), sample.weight);
+        stacks_add_weight(sample.fault ? s->memory : s->cpu, buf_cstr(&s->stack), sample.weight);
     }
 }
 
@@ -107,19 +107,19 @@ static void sample_by_proc(struct sampler *s, struct thread *t)
 {
     struct stacks *stacks = &t->process->stacks;
 
-    if (task_state(stacks->pid, t->tid).letter != 'R')
+    if (task_read_state(stacks->pid, t->tid).letter != 'R')
         return;
-    uint64_t ran_us = task_times(stacks->pid, t->tid).ran_us;
+    uint64_t ran_us = task_read_times(stacks->pid, t->tid).ran_us;
 
     if (ran_us <= t->sampled_us)
         return;
     stacks_refresh(stacks, s->now_us);
     bool stopped = !stacks->python.layout && snapshot_by_ptrace(&s->snapshot, t->tid);
 
-    if (!stacks->python.layout && !stopped && task_state(stacks->pid, t->tid).letter)
-        s->unstoppable = true;
+    if (!stacks->python.layout && !stopped && task_read_state(stacks->pid, t->tid).letter)
+        s->ptrace_failed = true;
     fold_stack(s, t, stopped ? &s->snapshot : NULL, &s->stack);
-    stacks_count(s->cpu, buf_cstr(&s->stack), ran_us - t->sampled_us);
+    stacks_add_weight(s->cpu, buf_cstr(&s->stack), ran_us - t->sampled_us);
     t->sampled_us = ran_us;
 }
 
@@ -169,25 +169,25 @@ static void record_wait_stack(struct sampler *s, struct thread *t)
 {
     pid_t pid = t->process->stacks.pid;
 
-    t->state = task_state(pid, t->tid);
-    buf_reset(&t->wait);
+    t->state = task_read_state(pid, t->tid);
+    buf_reset(&t->wait_stack);
     if (t->state.letter == 'R' || !t->state.letter)
         return;
-    struct task_wait wait = task_wait(pid, t->tid, t->state.letter);
+    struct task_wait wait = task_read_wait(pid, t->tid, t->state.letter);
 
     snapshot_of_sleeper(&s->snapshot, pid, wait.sp, wait.pc);
-    fold_stack(s, t, wait.pc ? &s->snapshot : NULL, &t->wait);
-    buf_printf(&t->wait, ";%s", wait.reason);
+    fold_stack(s, t, wait.pc ? &s->snapshot : NULL, &t->wait_stack);
+    buf_printf(&t->wait_stack, ";%s", wait.reason);
 }
 
-static struct thread *find_thread(struct sampler *s, struct process *p, pid_t tid)
+static struct thread *ensure_thread(struct sampler *s, struct process *p, pid_t tid)
 {
     struct thread *t;
 
     HASH_FIND_INT(s->threads, &tid, t);
     if (t && t->process == p)
         return t;
-    s->too_many = s->too_many || HASH_COUNT(s->threads) == SAMPLER_THREADS_MAX;
+    s->too_many_threads = s->too_many_threads || HASH_COUNT(s->threads) == SAMPLER_THREADS_MAX;
     if (t || HASH_COUNT(s->threads) == SAMPLER_THREADS_MAX)
         return NULL;
     t = mem_alloc(sizeof(*t));
@@ -195,7 +195,7 @@ static struct thread *find_thread(struct sampler *s, struct process *p, pid_t ti
                          .ns_tid = task_ns_tid(p->stacks.pid, tid),
                          .process = p,
                          .ring = {.fd = -1, .faults_fd = -1},
-                         .first = task_times(p->stacks.pid, tid)};
+                         .first = task_read_times(p->stacks.pid, tid)};
     t->last = t->first;
     t->sampled_us = t->first.ran_us;
     HASH_ADD_INT(s->threads, tid, t);
@@ -205,18 +205,19 @@ static struct thread *find_thread(struct sampler *s, struct process *p, pid_t ti
 /* A thread that has not run since the last scan has the same stack, so an idle thread costs only one file read. */
 static void scan_thread(struct sampler *s, struct thread *t)
 {
-    struct task_times now = task_times(t->process->stacks.pid, t->tid);
+    struct task_times now = task_read_times(t->process->stacks.pid, t->tid);
     bool ran = now.ran_us != t->last.ran_us || now.timeslices != t->last.timeslices;
 
-    if (ran || !t->wait.len || !now.timeslices)
+    if (ran || !t->wait_stack.len || !now.timeslices)
         record_wait_stack(s, t);
     if (now.timeslices)
         t->last = now;
-    t->active = ran || !t->wait.len;
+    t->active = ran || !t->wait_stack.len;
     if (t->active || s->rings < EAGER_RINGS)
         open_ring(s, t);
-    if (t->wait.len && t->scan)
-        stacks_count(s->waits, buf_cstr(&t->wait), (uint64_t)(s->now_us - s->scanned_us));
+    if (t->wait_stack.len && t->scan)
+        stacks_add_weight(s->waits, buf_cstr(&t->wait_stack),
+                          (uint64_t)(s->now_us - s->scanned_us));
     t->scan = s->scan;
 }
 
@@ -228,7 +229,7 @@ static struct process *update_usage(struct sampler *s, pid_t pid)
     struct process *p;
 
     HASH_FIND_INT(s->processes, &pid, p);
-    if ((p && p->scan == s->scan) || !task_usage(pid, &now) || !now.resident_bytes)
+    if ((p && p->scan == s->scan) || !task_read_usage(pid, &now) || !now.resident_bytes)
         return NULL;
     if (!p) {
         p = mem_alloc(sizeof(*p));
@@ -262,14 +263,14 @@ static void scan_process(struct sampler *s, pid_t pid, struct buf *pids)
     struct buf tids = {0};
 
     if (p)
-        task_threads(pid, &tids);
+        task_list_threads(pid, &tids);
     for (size_t at = 0; at < tids.len; at += sizeof(pid_t)) {
-        struct thread *t = find_thread(s, p, pid_at(&tids, at));
+        struct thread *t = ensure_thread(s, p, pid_at(&tids, at));
 
         if (t)
             scan_thread(s, t);
         if (t && s->config->ancestor)
-            task_children(pid, t->tid, pids);
+            task_list_children(pid, t->tid, pids);
     }
     buf_deinit(&tids);
 }
@@ -283,7 +284,7 @@ static void drop_thread(struct sampler *s, struct thread *t)
     if (ran_us > s->busiest_us)
         s->busiest_us = ran_us;
     HASH_DEL(s->threads, t);
-    buf_deinit(&t->wait);
+    buf_deinit(&t->wait_stack);
     mem_free(t);
 }
 
@@ -335,7 +336,7 @@ static kith_time scan_processes(struct sampler *s)
     if (s->scan == 1 || known) /* once the process has exited, its pid may be reused */
         buf_append(&pids, &first, sizeof(first));
     if (ancestor && ancestor != first && pids.len)
-        task_children(ancestor, ancestor, &pids);
+        task_list_children(ancestor, ancestor, &pids);
     for (size_t at = 0; at < pids.len; at += sizeof(pid_t))
         scan_process(s, pid_at(&pids, at), &pids);
     buf_deinit(&pids);
@@ -381,10 +382,10 @@ static json_t *build_notes(const struct sampler *s, bool exited)
         {exited, "The process exited before the profile was complete."},
         {s->unreadable, "Its memory may not be read, so functions have no names. kithd needs to be "
                         "root, or to have CAP_SYS_PTRACE."},
-        {s->unstoppable && !s->unreadable,
+        {s->ptrace_failed && !s->unreadable,
          "Neither perf events nor ptrace are allowed, so CPU time is shown by thread only."},
         {s->unsupported_python, "Python functions are named for CPython 3.11 to 3.13 only."},
-        {s->too_many, "It has more than 4096 threads, and the rest are omitted."}};
+        {s->too_many_threads, "It has more than 4096 threads, and the rest are omitted."}};
     uint64_t samples = (s->counts[TASK_USER_MS] + s->counts[TASK_SYSTEM_MS]) * PROFILE_HZ / 1000;
     json_t *ret = json_array();
 
@@ -392,10 +393,10 @@ static json_t *build_notes(const struct sampler *s, bool exited)
         json_array_append_new(
             ret, json_sprintf("Perf events were refused (%s), so /proc was sampled in their place.",
                               strerror(s->ring_error)));
-    if (s->lost)
+    if (s->lost_samples)
         json_array_append_new(ret,
                               json_sprintf("%llu samples were lost, because the host is too busy.",
-                                           (unsigned long long)s->lost));
+                                           (unsigned long long)s->lost_samples));
     for (size_t i = 0; i < sizeof(notes) / sizeof(notes[0]); i++) {
         if (notes[i].applies)
             json_array_append_new(ret, json_string(notes[i].text));

@@ -104,7 +104,7 @@ void snapshot_of_sleeper(struct snapshot *ret, pid_t pid, uint64_t sp, uint64_t 
     *ret = (struct snapshot){.pc = pc, .sp = sp};
 }
 
-bool snapshot_by_stop(struct snapshot *ret, pid_t tid)
+bool snapshot_by_ptrace(struct snapshot *ret, pid_t tid)
 {
     (void)ret, (void)tid;
     return false;

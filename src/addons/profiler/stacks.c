@@ -28,7 +28,7 @@ void stacks_refresh(struct stacks *s, kith_time now_us)
 /* Names come from the profiled program, and may contain any bytes. */
 static void add_name(struct buf *out, const char *name, struct arena *mem)
 {
-    struct bytes text = wire_text_make(mem, bytes_str(*name ? name : "?"), NAME_MAX_BYTES);
+    struct bytes text = wire_text_sanitize(mem, bytes_str(*name ? name : "?"), NAME_MAX_BYTES);
 
     buf_str(out, out->len ? ";" : "");
     for (size_t i = 0; i < text.len; i++)
@@ -43,7 +43,7 @@ static void add_native(struct buf *out, struct unwinder *u, const uint64_t *addr
         const char *name = unwinder_name(u, addresses[i]);
 
         if (*name != '?' || i + 1 == n ||
-            unwinder_file_of(u, addresses[i]) != unwinder_file_of(u, addresses[i + 1]))
+            unwinder_file_base(u, addresses[i]) != unwinder_file_base(u, addresses[i + 1]))
             add_name(out, name, mem);
     }
 }
@@ -55,24 +55,26 @@ void stacks_fold(struct stacks *s, const char *thread, pid_t ns_tid,
     uint64_t addresses[UNWINDER_DEPTH];
     struct arena mem = {0};
     /* Read the Python stack first, because the thread keeps running. */
-    unsigned python = python_frames(&s->python, ns_tid, functions, &mem);
-    unsigned all = s->unwinder && snapshot ? unwinder_walk(s->unwinder, snapshot, addresses) : 0;
-    unsigned native = python ? 0 : all;
+    unsigned python_n = python_read_frames(&s->python, ns_tid, functions, &mem);
+    unsigned unwound_n =
+        s->unwinder && snapshot ? unwinder_walk(s->unwinder, snapshot, addresses) : 0;
+    unsigned native_n = python_n ? 0 : unwound_n;
 
-    while (native < all && unwinder_file_of(s->unwinder, addresses[native]) != s->python.file)
-        native++;
+    while (native_n < unwound_n &&
+           unwinder_file_base(s->unwinder, addresses[native_n]) != s->python.file_base)
+        native_n++;
     /* An address outside all mapped files means that unwinding went wrong there. */
-    while (native > 1 && !unwinder_file_of(s->unwinder, addresses[native - 1]))
-        native--;
+    while (native_n > 1 && !unwinder_file_base(s->unwinder, addresses[native_n - 1]))
+        native_n--;
     buf_reset(ret);
     add_name(ret, thread, &mem);
-    while (python)
-        add_name(ret, functions[--python], &mem);
-    add_native(ret, s->unwinder, addresses, native, &mem);
+    while (python_n)
+        add_name(ret, functions[--python_n], &mem);
+    add_native(ret, s->unwinder, addresses, native_n, &mem);
     arena_deinit(&mem);
 }
 
-void stacks_count(json_t *stacks, const char *stack, uint64_t weight)
+void stacks_add_weight(json_t *stacks, const char *stack, uint64_t weight)
 {
     if (json_object_size(stacks) >= STACKS_MAX && !json_object_get(stacks, stack))
         stack = "[more stacks]";

@@ -29,6 +29,6 @@ void stacks_fold(struct stacks *s, const char *thread, pid_t ns_tid,
                  const struct snapshot *snapshot, struct buf *ret);
 
 /* Adds to the weight of a stack in one of a profile's objects. */
-void stacks_count(json_t *stacks, const char *stack, uint64_t weight);
+void stacks_add_weight(json_t *stacks, const char *stack, uint64_t weight);
 
 #endif

@@ -16,7 +16,7 @@
 enum { STAT_MAJOR_FAULTS = 12, STAT_USER = 14, STAT_SYSTEM = 15, STAT_RESIDENT = 24 };
 
 /* With tid 0, reads the file of the whole process. */
-bool task_file(pid_t pid, pid_t tid, const char *name, struct buf *ret)
+bool task_read_file(pid_t pid, pid_t tid, const char *name, struct buf *ret)
 {
     char path[PROC_PATH_SIZE], chunk[4096];
 
@@ -52,18 +52,18 @@ static uint64_t number_after(const char *text, const char *key)
     return at ? strtoull(at + strlen(key), NULL, 10) : 0;
 }
 
-bool task_usage(pid_t pid, struct task_usage *ret)
+bool task_read_usage(pid_t pid, struct task_usage *ret)
 {
     uint64_t ticks = (uint64_t)sysconf(_SC_CLK_TCK);
     struct buf file = {0};
-    bool exists = task_file(pid, /* tid= */ 0, "stat", &file);
+    bool exists = task_read_file(pid, /* tid= */ 0, "stat", &file);
     const char *text = buf_cstr(&file);
 
     ret->counts[TASK_USER_MS] = stat_field(text, STAT_USER) * 1000 / ticks;
     ret->counts[TASK_SYSTEM_MS] = stat_field(text, STAT_SYSTEM) * 1000 / ticks;
     ret->counts[TASK_MAJOR_FAULTS] = stat_field(text, STAT_MAJOR_FAULTS);
     ret->resident_bytes = stat_field(text, STAT_RESIDENT) * (uint64_t)sysconf(_SC_PAGESIZE);
-    task_file(pid, /* tid= */ 0, "io", &file);
+    task_read_file(pid, /* tid= */ 0, "io", &file);
     text = buf_cstr(&file);
     ret->counts[TASK_READ] = number_after(text, "rchar:");
     ret->counts[TASK_WRITTEN] = number_after(text, "wchar:");
@@ -74,13 +74,13 @@ bool task_usage(pid_t pid, struct task_usage *ret)
     return exists;
 }
 
-struct task_times task_times(pid_t pid, pid_t tid)
+struct task_times task_read_times(pid_t pid, pid_t tid)
 {
     struct task_times ret = {0};
     struct buf file = {0};
     char *at;
 
-    task_file(pid, tid, "schedstat", &file);
+    task_read_file(pid, tid, "schedstat", &file);
     ret.ran_us = strtoull(buf_cstr(&file), &at, 10) / 1000;
     ret.queued_us = strtoull(at, &at, 10) / 1000;
     ret.timeslices = strtoull(at, NULL, 10);
@@ -88,12 +88,12 @@ struct task_times task_times(pid_t pid, pid_t tid)
     return ret;
 }
 
-struct task_state task_state(pid_t pid, pid_t tid)
+struct task_state task_read_state(pid_t pid, pid_t tid)
 {
     struct task_state ret = {0};
     struct buf file = {0};
 
-    task_file(pid, tid, "stat", &file);
+    task_read_file(pid, tid, "stat", &file);
     const char *text = buf_cstr(&file), *from = strchr(text, '('), *until = strrchr(text, ')');
 
     if (from && until > from && until[1] == ' ' && until[2] != 'Z' && until[2] != 'X') {
@@ -147,13 +147,13 @@ static const char *classify_wait(long call, char letter)
     return letter == 'D' && strcmp(reason, WAITS_CHILD) != 0 ? WAITS_DISK : reason;
 }
 
-struct task_wait task_wait(pid_t pid, pid_t tid, char letter)
+struct task_wait task_read_wait(pid_t pid, pid_t tid, char letter)
 {
     struct task_wait ret = {0};
     struct buf file = {0};
     char *at;
 
-    task_file(pid, tid, "syscall", &file); /* syscall number, arguments, sp, pc */
+    task_read_file(pid, tid, "syscall", &file); /* syscall number, arguments, sp, pc */
     long call = strtol(buf_cstr(&file), &at, 10);
 
     ret.reason = classify_wait(at == (char *)file.data || !file.len ? -1 : call, letter);
@@ -173,7 +173,7 @@ pid_t task_ns_tid(pid_t pid, pid_t tid)
 {
     struct buf file = {0};
 
-    task_file(pid, tid, "status", &file);
+    task_read_file(pid, tid, "status", &file);
     char *at = strstr(buf_cstr(&file), "\nNSpid:");
 
     if (at) {
@@ -184,7 +184,7 @@ pid_t task_ns_tid(pid_t pid, pid_t tid)
     return tid;
 }
 
-void task_threads(pid_t pid, struct buf *ret)
+void task_list_threads(pid_t pid, struct buf *ret)
 {
     char path[PROC_PATH_SIZE];
 
@@ -202,11 +202,11 @@ void task_threads(pid_t pid, struct buf *ret)
     closedir(dir);
 }
 
-void task_children(pid_t pid, pid_t tid, struct buf *ret)
+void task_list_children(pid_t pid, pid_t tid, struct buf *ret)
 {
     struct buf file = {0};
 
-    task_file(pid, tid, "children", &file);
+    task_read_file(pid, tid, "children", &file);
     char *at = (char *)buf_cstr(&file);
 
     for (pid_t child; (child = (pid_t)strtol(at, &at, 10)) > 0;)

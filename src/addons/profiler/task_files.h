@@ -39,20 +39,20 @@ struct task_wait {
 };
 
 /* Reads a thread's /proc file into `ret`, replacing its contents. Returns false if the file is empty or missing. */
-bool task_file(pid_t pid, pid_t tid, const char *name, struct buf *ret);
+bool task_read_file(pid_t pid, pid_t tid, const char *name, struct buf *ret);
 
 /* Returns false if the process has exited. */
-bool task_usage(pid_t pid, struct task_usage *ret);
-struct task_times task_times(pid_t pid, pid_t tid);
-struct task_state task_state(pid_t pid, pid_t tid);
+bool task_read_usage(pid_t pid, struct task_usage *ret);
+struct task_times task_read_times(pid_t pid, pid_t tid);
+struct task_state task_read_state(pid_t pid, pid_t tid);
 /* Finds what a thread waits for. `letter` is its state, and must not be R. */
-struct task_wait task_wait(pid_t pid, pid_t tid, char letter);
+struct task_wait task_read_wait(pid_t pid, pid_t tid, char letter);
 /* Returns the thread's id in its own PID namespace, which differs from `tid` in a container. */
 pid_t task_ns_tid(pid_t pid, pid_t tid);
 
 /* These append pid_t's. */
-void task_threads(pid_t pid, struct buf *ret);
-void task_children(pid_t pid, pid_t tid, struct buf *ret);
+void task_list_threads(pid_t pid, struct buf *ret);
+void task_list_children(pid_t pid, pid_t tid, struct buf *ret);
 
 /* Reads the process's memory, as far as it is mapped. Returns the number of bytes read. */
 size_t task_peek(pid_t pid, uint64_t address, void *ret, size_t size);

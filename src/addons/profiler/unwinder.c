@@ -46,7 +46,7 @@ struct unwinder {
 
 /* Returns a copy of the profiler's own vDSO, which is identical to the target's. libdw would stop the target to read
  * it there. */
-static Elf *own_vdso(struct unwinder *u)
+static Elf *copy_own_vdso(struct unwinder *u)
 {
     /* NOLINTNEXTLINE(performance-no-int-to-ptr) */
     const ElfW(Ehdr) *header = (const void *)getauxval(AT_SYSINFO_EHDR);
@@ -78,7 +78,7 @@ static int find_elf(Dwfl_Module *module, void **user, const char *name, Dwarf_Ad
 
     (void)module, (void)base, (void)ret_path;
     if (strncmp(name, "[vdso", strlen("[vdso")) == 0) {
-        *ret_elf = own_vdso(u);
+        *ret_elf = copy_own_vdso(u);
         return -1;
     }
     const char *path = resolve_module_path(u, name);
@@ -101,7 +101,7 @@ static void read_code_maps(pid_t pid, struct buf *ret)
     struct buf maps = {0};
     char *rest = NULL;
 
-    task_file(pid, /* tid= */ 0, "maps", &maps);
+    task_read_file(pid, /* tid= */ 0, "maps", &maps);
     for (char *line = strtok_r((char *)buf_cstr(&maps), "\n", &rest); line;
          line = strtok_r(NULL, "\n", &rest)) {
         if (strstr(line, " r-xp ") && (strchr(line, '/') || strstr(line, "[vdso]")))
@@ -148,14 +148,14 @@ static uint64_t address_in_file(const struct unwinder *u, uint64_t address)
     if (m == end || address < m->begin)
         return 0;
     uint64_t offset = m->offset + (address - m->begin);
-    const struct mapping *whole = m;
+    const struct mapping *largest = m;
 
     for (const struct mapping *o = u->mappings; o < end; o++) {
-        if (o->end - o->begin > whole->end - whole->begin && offset >= o->offset &&
+        if (o->end - o->begin > largest->end - largest->begin && offset >= o->offset &&
             offset - o->offset < o->end - o->begin && same_file(o, m))
-            whole = o;
+            largest = o;
     }
-    return whole->begin + (offset - whole->offset);
+    return largest->begin + (offset - largest->offset);
 }
 
 /* ---- libdw callbacks that present the snapshot as a thread ---- */
@@ -267,11 +267,11 @@ unsigned unwinder_walk(struct unwinder *u, const struct snapshot *s, uint64_t re
 /* Length of a name without its symbol version and gcc's suffixes for split or cloned functions. */
 static size_t plain_len(const char *function)
 {
-    static const char *const marks[] = {"@", ".cold", ".part.", ".isra.", ".constprop."};
+    static const char *const suffixes[] = {"@", ".cold", ".part.", ".isra.", ".constprop."};
     size_t len = strlen(function);
 
-    for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++) {
-        const char *at = memmem(function, len, marks[i], strlen(marks[i]));
+    for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++) {
+        const char *at = memmem(function, len, suffixes[i], strlen(suffixes[i]));
 
         if (at)
             len = (size_t)(at - function);
@@ -281,7 +281,7 @@ static size_t plain_len(const char *function)
 
 static const char *resolve_name(struct unwinder *u, uint64_t address)
 {
-    if (!unwinder_file_of(u, address))
+    if (!unwinder_file_base(u, address))
         return "? (no file)";
     address = address_in_file(u, address);
     Dwfl_Module *module = dwfl_addrmodule(u->dwfl, address);
@@ -309,7 +309,7 @@ const char *unwinder_name(struct unwinder *u, uint64_t address)
     return known->name;
 }
 
-uint64_t unwinder_file_of(struct unwinder *u, uint64_t address)
+uint64_t unwinder_file_base(struct unwinder *u, uint64_t address)
 {
     Dwarf_Addr begin = 0, end = 0;
 
@@ -344,7 +344,7 @@ static int search_module(Dwfl_Module *module, void **user, const char *path, Dwa
     return DWARF_CB_OK;
 }
 
-uint64_t unwinder_symbol(struct unwinder *u, const char *file, const char *symbol)
+uint64_t unwinder_find_symbol(struct unwinder *u, const char *file, const char *symbol)
 {
     struct search s = {.file = file, .symbol = symbol};
 

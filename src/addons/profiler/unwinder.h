@@ -24,8 +24,8 @@ unsigned unwinder_walk(struct unwinder *u, const struct snapshot *s, uint64_t re
 /* "FUNCTION (FILE)", with ? for a function without a symbol. Borrowed until the unwinder is freed. */
 const char *unwinder_name(struct unwinder *u, uint64_t address);
 /* Returns the base address of the file mapped at `address`, or 0 if there is none. */
-uint64_t unwinder_file_of(struct unwinder *u, uint64_t address);
+uint64_t unwinder_file_base(struct unwinder *u, uint64_t address);
 /* Returns the address of a symbol in a file whose name contains `file`, or 0 if not found. */
-uint64_t unwinder_symbol(struct unwinder *u, const char *file, const char *symbol);
+uint64_t unwinder_find_symbol(struct unwinder *u, const char *file, const char *symbol);
 
 #endif

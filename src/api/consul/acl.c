@@ -14,8 +14,8 @@
 
 bool acl_begin_read(struct exchange *x)
 {
-    if (!http_auth_require(x, ACCESS_RIGHT_READ, authority_all(OBJECT_KIND_ACCESS)) ||
-        consul_check_scope(x) || exchange_blocks(x, &x->hub->roles))
+    if (!http_auth_require(x, ACCESS_RIGHT_READ, authority_wildcard(OBJECT_KIND_ACCESS)) ||
+        consul_validate_scope(x) || exchange_await_change(x, &x->hub->roles))
         return false;
     x->response.no_cache = true; /* the response cache is shared by all callers */
     return true;
@@ -25,8 +25,8 @@ json_t *acl_begin_write(struct exchange *x)
 {
     const char *why = "the body is not a JSON object";
 
-    if (!http_auth_require(x, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ACCESS)) ||
-        consul_check_scope(x))
+    if (!http_auth_require(x, ACCESS_RIGHT_GRANT, authority_wildcard(OBJECT_KIND_ACCESS)) ||
+        consul_validate_scope(x))
         return NULL;
     json_t *body = x->body.len ? consul_parse(buf_bytes(&x->body), &why) : json_object();
 
@@ -136,13 +136,14 @@ static const struct role_row *find_role(const struct rolebook *book, const char 
     return e ? &e->role : NULL;
 }
 
-const struct role_row *acl_find(const struct rolebook *book, const char *kind, struct bytes id)
+const struct role_row *acl_find_by_id(const struct rolebook *book, const char *kind,
+                                      struct bytes id)
 {
     return find_role(book, kind, id, /* by_id= */ true);
 }
 
-const struct role_row *acl_find_named(const struct rolebook *book, const char *kind,
-                                      struct bytes name)
+const struct role_row *acl_find_by_name(const struct rolebook *book, const char *kind,
+                                        struct bytes name)
 {
     return find_role(book, kind, name, /* by_id= */ false);
 }
@@ -151,15 +152,15 @@ void acl_write_names(struct buf *out, const struct role_row *role)
 {
     struct bearer_uuid storage;
 
-    json_text_of(out, "ID", consul_role_id(role, &storage));
-    json_text_of(out, "Name", consul_role_name(role));
+    json_put_text(out, "ID", consul_role_id(role, &storage));
+    json_put_text(out, "Name", consul_role_name(role));
 }
 
 void acl_write_version(struct buf *out, int64_t created_ms, int64_t changed_ms)
 {
-    json_base64_of(out, "Hash", bytes_of(&changed_ms, sizeof(changed_ms)));
-    json_unsigned_of(out, "CreateIndex", created_ms > 0 ? (uint64_t)created_ms : 1);
-    json_unsigned_of(out, "ModifyIndex", changed_ms > 0 ? (uint64_t)changed_ms : 1);
+    json_put_base64(out, "Hash", bytes_of(&changed_ms, sizeof(changed_ms)));
+    json_put_unsigned(out, "CreateIndex", created_ms > 0 ? (uint64_t)created_ms : 1);
+    json_put_unsigned(out, "ModifyIndex", changed_ms > 0 ? (uint64_t)changed_ms : 1);
 }
 
 /* ---- links ---- */
@@ -207,7 +208,7 @@ static struct bytes read_link(struct exchange *x, struct consul_reader *r,
     if (k->name && !name.len)
         consul_refuse(r, "an identity needs its ServiceName or NodeName");
     if (k->name)
-        return name.len && acl_applies_here(x, consul_value(link, k->datacenters))
+        return name.len && acl_applies_here(x, consul_get_field(link, k->datacenters))
                    ? bytes_str(arena_printf(r->mem, "%s" BYTES_FMT, k->kind, BYTES_ARG(name)))
                    : (struct bytes){0};
     const struct role_row *role =
@@ -229,11 +230,11 @@ int acl_read_links(struct exchange *x, struct consul_reader *r, json_t *body,
 
     *ret = names;
     *ret_n = 0;
-    if (json_array_size(consul_value(body, "TemplatedPolicies")))
+    if (json_array_size(consul_get_field(body, "TemplatedPolicies")))
         return consul_refuse(r,
                              "Kith has no templated policies: use ServiceIdentities or a policy");
     for (const struct link_kind *k = link_kinds; k < link_kinds + LINK_KINDS && !r->why; k++) {
-        json_t *list = consul_value(body, k->list);
+        json_t *list = consul_get_field(body, k->list);
 
         if (list && !json_is_array(list))
             return consul_refuse(r, "Policies, Roles and identities must be lists");
@@ -264,11 +265,11 @@ static void write_link(struct buf *out, const struct exchange *x, const struct l
         return;
     json_open(out, '{');
     if (k->name)
-        json_text_of(out, k->name, identity_name);
+        json_put_text(out, k->name, identity_name);
     else
         acl_write_names(out, role);
     if (strcmp(k->kind, ROLEBOOK_HOST) == 0)
-        json_string_of(out, k->datacenters, x->hub->datacenter);
+        json_put_string(out, k->datacenters, x->hub->datacenter);
     json_close(out, '}');
 }
 

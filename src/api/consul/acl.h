@@ -55,9 +55,10 @@ void acl_respond_true(struct exchange *x, enum wire_kind kind, struct bytes payl
 
 struct bytes acl_random_uuid(struct arena *mem);
 /* `kind` is ACL_POLICY or ACL_ROLE. These return NULL if not found. */
-const struct role_row *acl_find(const struct rolebook *book, const char *kind, struct bytes id);
-const struct role_row *acl_find_named(const struct rolebook *book, const char *kind,
-                                      struct bytes name);
+const struct role_row *acl_find_by_id(const struct rolebook *book, const char *kind,
+                                      struct bytes id);
+const struct role_row *acl_find_by_name(const struct rolebook *book, const char *kind,
+                                        struct bytes name);
 /* Writes the JSON members ID and Name. */
 void acl_write_names(struct buf *out, const struct role_row *role);
 /* True if `datacenters`, a list or a single name, includes this cluster. An absent or empty list includes all

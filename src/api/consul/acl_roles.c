@@ -29,13 +29,13 @@ static void write_role(struct buf *out, const struct exchange *x, const struct r
 {
     json_open(out, '{');
     acl_write_names(out, role);
-    json_text_of(out, "Description", role->description);
+    json_put_text(out, "Description", role->description);
     if (!is_policy_route(x))
         acl_write_links(out, x, role->includes, role->includes_n);
     else if (rules)
-        json_text_of(out, "Rules", role->source);
+        json_put_text(out, "Rules", role->source);
     if (role->datacenters_n)
-        json_texts_of(out, "Datacenters", role->datacenters, role->datacenters_n);
+        json_put_texts(out, "Datacenters", role->datacenters, role->datacenters_n);
     acl_write_version(out, role->made_ms, role->changed_ms);
     json_close(out, '}');
 }
@@ -57,14 +57,15 @@ static void respond_with_role(struct exchange *x, const struct role_row *role)
 void acl_get(struct exchange *x)
 {
     if (acl_begin_read(x))
-        respond_with_role(x, acl_find(&x->hub->rolebook, route_role_kind(x), x->match.args[0]));
+        respond_with_role(x,
+                          acl_find_by_id(&x->hub->rolebook, route_role_kind(x), x->match.args[0]));
 }
 
 void acl_get_named(struct exchange *x)
 {
     if (acl_begin_read(x))
-        respond_with_role(x,
-                          acl_find_named(&x->hub->rolebook, route_role_kind(x), x->match.args[0]));
+        respond_with_role(
+            x, acl_find_by_name(&x->hub->rolebook, route_role_kind(x), x->match.args[0]));
 }
 
 void acl_list(struct exchange *x)
@@ -98,7 +99,7 @@ static bool is_valid_name(struct bytes name)
 static int read_policy(struct exchange *x, struct consul_reader *r, json_t *body,
                        struct role_row *ret)
 {
-    json_t *datacenters = consul_value(body, "Datacenters");
+    json_t *datacenters = consul_get_field(body, "Datacenters");
     struct bytes *names = arena_array(r->mem, json_array_size(datacenters), sizeof(*names));
 
     ret->policy = true;
@@ -126,7 +127,7 @@ static int read_role(struct exchange *x, struct consul_reader *r, json_t *body,
         consul_read_member(r, body, "Description", ROLE_ROW_DESCRIPTION_MAX, &ret->description))
         return 1;
     const struct role_row *other =
-        acl_find_named(&x->hub->rolebook, route_role_kind(x), ret->label);
+        acl_find_by_name(&x->hub->rolebook, route_role_kind(x), ret->label);
 
     if (!is_valid_name(ret->label))
         return consul_refuse(r, "Name: expected up to 128 letters, digits, - and _");
@@ -136,7 +137,7 @@ static int read_role(struct exchange *x, struct consul_reader *r, json_t *body,
                                              BYTES_ARG(ret->label)));
     if (is_policy_route(x))
         return read_policy(x, r, body, ret);
-    if (json_array_size(consul_value(body, "Roles")))
+    if (json_array_size(consul_get_field(body, "Roles")))
         return consul_refuse(r, "a role can have policies and identities, but not other roles");
     return acl_read_links(x, r, body, &ret->includes, &ret->includes_n);
 }
@@ -145,7 +146,8 @@ static int read_role(struct exchange *x, struct consul_reader *r, json_t *body,
  * NULL. */
 static const struct role_row *find_writable_role(struct exchange *x)
 {
-    const struct role_row *role = acl_find(&x->hub->rolebook, route_role_kind(x), x->match.args[0]);
+    const struct role_row *role =
+        acl_find_by_id(&x->hub->rolebook, route_role_kind(x), x->match.args[0]);
 
     if (!role)
         respond_not_found(x);

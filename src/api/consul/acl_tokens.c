@@ -22,16 +22,16 @@ static void write_token(struct buf *out, const struct exchange *x, const struct 
                         struct bytes secret)
 {
     json_open(out, '{');
-    json_text_of(out, "AccessorID", token->accessor);
-    json_text_of(out, "SecretID", secret.len ? secret : bytes_str("<hidden>"));
-    json_text_of(out, "Description", token->description.len ? token->description : token->name);
+    json_put_text(out, "AccessorID", token->accessor);
+    json_put_text(out, "SecretID", secret.len ? secret : bytes_str("<hidden>"));
+    json_put_text(out, "Description", token->description.len ? token->description : token->name);
     acl_write_links(out, x, token->roles, token->roles_n);
-    json_bool_of(out, "Local", token->local);
+    json_put_bool(out, "Local", token->local);
     if (token->login.len)
-        json_text_of(out, "AuthMethod", token->login);
+        json_put_text(out, "AuthMethod", token->login);
     if (token->expires_ms)
-        json_string_of(out, "ExpirationTime", rfc3339_text(token->expires_ms).s);
-    json_string_of(out, "CreateTime", rfc3339_text(token->made_ms).s);
+        json_put_string(out, "ExpirationTime", rfc3339_text(token->expires_ms).s);
+    json_put_string(out, "CreateTime", rfc3339_text(token->made_ms).s);
     acl_write_version(out, token->made_ms, token->changed_ms);
     json_close(out, '}');
 }
@@ -93,7 +93,7 @@ static bool has_link(const struct exchange *x, const struct token_row *token, co
                      const char *kind)
 {
     struct bytes id = target_get(&x->target, parameter);
-    const struct role_row *role = id.len ? acl_find(&x->hub->rolebook, kind, id) : NULL;
+    const struct role_row *role = id.len ? acl_find_by_id(&x->hub->rolebook, kind, id) : NULL;
 
     for (uint32_t i = 0; role && i < token->roles_n; i++) {
         if (bytes_equal(token->roles[i], role->name))
@@ -131,20 +131,20 @@ void acl_token_self(struct exchange *x)
 {
     struct bytes admin = bytes_str(ROLEBOOK_ADMIN), secret = http_auth_token(x);
     struct bearer_uuid accessor = bearer_uuid(ulid_bytes(&x->hub->self));
-    struct token_row own = {.accessor = bytes_str(accessor.s),
-                            .description = bytes_str("The token of this host, http.token"),
-                            .roles = &admin,
-                            .roles_n = 1,
-                            .local = true};
+    struct token_row host_token = {.accessor = bytes_str(accessor.s),
+                                   .description = bytes_str("The token of this host, http.token"),
+                                   .roles = &admin,
+                                   .roles_n = 1,
+                                   .local = true};
 
-    if (x->identity == EXCHANGE_HOLDER)
+    if (x->identity == EXCHANGE_API_TOKEN)
         write_token(response_json(x), x, x->hub->subject.token, secret);
-    else if (x->identity == EXCHANGE_OWNER)
-        write_token(response_json(x), x, &own, secret);
-    else if (x->hub->rolebook.anonymous)
+    else if (x->identity == EXCHANGE_HOST_TOKEN)
+        write_token(response_json(x), x, &host_token, secret);
+    else if (x->hub->rolebook.has_anonymous)
         write_anonymous(response_json(x), x, anonymous_role(x));
     else
-        consul_no_acl(x);
+        consul_refuse_acl(x);
 }
 
 /* ---- creation ---- */
@@ -165,10 +165,10 @@ static void on_token_written(struct exchange *x, enum wire_kind kind, struct byt
 /* Generates a random secret if `secret` is empty. */
 static void create_token(struct exchange *x, struct put_token *request, struct bytes secret)
 {
-    struct bytes *kept = x->work = arena_alloc(&x->mem, sizeof(*kept));
+    struct bytes *saved_secret = x->work = arena_alloc(&x->mem, sizeof(*saved_secret));
 
-    *kept = secret.len ? secret : acl_random_uuid(&x->mem);
-    (void)bearer_hash_text(&request->hash, *kept, &x->hub->cluster);
+    *saved_secret = secret.len ? secret : acl_random_uuid(&x->mem);
+    (void)bearer_hash_text(&request->hash, *saved_secret, &x->hub->cluster);
     acl_send_request(x, WIRE_PUT_TOKEN, request, on_token_written);
 }
 
@@ -218,7 +218,7 @@ static int read_token(struct exchange *x, struct consul_reader *r, json_t *body,
 static int read_new_token(struct exchange *x, struct consul_reader *r, json_t *body,
                           struct put_token *ret, struct bytes *ret_secret)
 {
-    json_t *until = consul_value(body, "ExpirationTime");
+    json_t *until = consul_get_field(body, "ExpirationTime");
     uint32_t ttl_ms = 0;
     int bad = read_token(x, r, body, &ret->token) ||
               read_uuid(r, body, "AccessorID", &ret->token.accessor) ||
@@ -230,7 +230,7 @@ static int read_new_token(struct exchange *x, struct consul_reader *r, json_t *b
     if (ret_secret->len && bytes_equal(*ret_secret, ret->token.accessor))
         consul_refuse(r, "the SecretID must differ from the AccessorID, which is not secret");
     ret->lasts_ms = ttl_ms;
-    ret->token.local = json_is_true(consul_value(body, "Local"));
+    ret->token.local = json_is_true(consul_get_field(body, "Local"));
     return r->why != NULL;
 }
 
@@ -322,7 +322,7 @@ static void update_anonymous(struct exchange *x, json_t *body, const struct toke
     role->name = bytes_str(ROLEBOOK_ANONYMOUS);
     role->includes = token->roles;
     role->includes_n = token->roles_n;
-    if (json_array_size(consul_value(body, "Roles")))
+    if (json_array_size(consul_get_field(body, "Roles")))
         response_error(x, 400, "bad_request",
                        "the anonymous token can have policies and identities, but not roles");
     else
@@ -391,7 +391,7 @@ void acl_login(struct exchange *x)
 
 void acl_logout(struct exchange *x)
 {
-    if (x->identity == EXCHANGE_HOLDER && x->hub->subject.token->login.len)
+    if (x->identity == EXCHANGE_API_TOKEN && x->hub->subject.token->login.len)
         acl_send_request(x, WIRE_REVOKE_TOKEN, &(struct revoke_token){0}, acl_respond_true);
     else
         response_error(x, 403, "not_allowed",

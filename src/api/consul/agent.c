@@ -9,8 +9,8 @@
 /* ---- queries ---- */
 
 /* Writes an instance's service or checks as JSON members keyed by ID. */
-typedef void instance_writer(struct buf *out, struct exchange *x, const struct consul_group *g,
-                             const struct filter *filter);
+typedef void instance_writer(struct buf *out, struct exchange *x,
+                             const struct consul_instance *inst, const struct filter *filter);
 
 struct local_listing { /* state of a long response, which is written in several steps */
     instance_writer *write;
@@ -20,12 +20,12 @@ struct local_listing { /* state of a long response, which is written in several 
 static void write_local_instances(struct exchange *x, const struct dir_service *s)
 {
     const struct local_listing *list = x->work;
-    struct consul_group g;
+    struct consul_instance inst;
     uint32_t at = 0;
 
-    while (consul_next_instance(s, &at, &g)) {
-        if (ulid_equal(&g.ports->node, &x->hub->self) && !consul_is_external(&g))
-            list->write(&x->response.body, x, &g, list->filter);
+    while (consul_next_instance(s, &at, &inst)) {
+        if (ulid_equal(&inst.endpoints->node, &x->hub->self) && !consul_is_external(&inst))
+            list->write(&x->response.body, x, &inst, list->filter);
     }
 }
 
@@ -37,28 +37,28 @@ static void list_local_instances(struct exchange *x, instance_writer *write,
 
     *list = (struct local_listing){.write = write, .filter = filter};
     x->work = list;
-    exchange_write(x, &x->hub->self, write_local_instances, '}');
+    exchange_write_services(x, &x->hub->self, write_local_instances, '}');
 }
 
-static void write_local_service(struct buf *out, struct exchange *x, const struct consul_group *g,
-                                const struct filter *filter)
+static void write_local_service(struct buf *out, struct exchange *x,
+                                const struct consul_instance *inst, const struct filter *filter)
 {
     size_t from = out->len;
     struct ulid_text text;
 
-    json_text(out, consul_id(g, &text));
+    json_text(out, consul_instance_id(inst, &text));
     buf_byte(out, ':');
     size_t object = out->len;
 
-    consul_write_service(out, x->hub, g);
+    consul_write_service(out, x->hub, inst);
     consul_apply_filter(out, from, object, filter);
 }
 
-static void write_local_checks(struct buf *out, struct exchange *x, const struct consul_group *g,
-                               const struct filter *filter)
+static void write_local_checks(struct buf *out, struct exchange *x,
+                               const struct consul_instance *inst, const struct filter *filter)
 {
     const struct endpoint_check *checks;
-    uint32_t n = consul_checks(g, &checks, &x->mem);
+    uint32_t n = consul_get_checks(inst, &checks, &x->mem);
 
     for (uint32_t i = 0; i < n; i++) {
         size_t from = out->len;
@@ -69,7 +69,7 @@ static void write_local_checks(struct buf *out, struct exchange *x, const struct
         buf_byte(out, ':');
         size_t object = out->len;
 
-        consul_write_service_check(out, g, &checks[i], &x->mem);
+        consul_write_service_check(out, inst, &checks[i], &x->mem);
         consul_apply_filter(out, from, object, filter);
     }
 }
@@ -96,7 +96,7 @@ void consul_agent_services(struct exchange *x)
 {
     const struct filter *filter;
 
-    if (consul_check_filtered(x, consul_service_selectors, &filter))
+    if (consul_parse_filter(x, consul_service_selectors, &filter))
         return;
     json_open(response_json(x), '{');
     list_local_instances(x, write_local_service, filter);
@@ -106,19 +106,19 @@ void consul_agent_service(struct exchange *x)
 {
     struct directory *d = &x->hub->directory;
 
-    if (consul_check_query(x))
+    if (consul_validate_query(x))
         return;
     for (const struct dir_service *s = directory_first_on(d, &x->hub->self); s;
          s = directory_next_on(s, &x->hub->self)) {
-        struct consul_group g;
+        struct consul_instance inst;
         struct ulid_text text;
         uint32_t at = 0;
 
-        while (consul_next_instance(s, &at, &g)) {
-            if (!ulid_equal(&g.ports->node, &x->hub->self) ||
-                !bytes_equal(consul_id(&g, &text), x->match.args[0]))
+        while (consul_next_instance(s, &at, &inst)) {
+            if (!ulid_equal(&inst.endpoints->node, &x->hub->self) ||
+                !bytes_equal(consul_instance_id(&inst, &text), x->match.args[0]))
                 continue;
-            consul_write_service(response_json(x), x->hub, &g);
+            consul_write_service(response_json(x), x->hub, &inst);
             return;
         }
     }
@@ -130,7 +130,7 @@ void consul_agent_checks(struct exchange *x)
 {
     const struct filter *filter;
 
-    if (consul_check_filtered(x, consul_check_selectors, &filter))
+    if (consul_parse_filter(x, consul_check_selectors, &filter))
         return;
     struct buf *out = response_json(x);
 

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#define RESERVED "kith-" /* prefix of reserved keys in Meta */
+#define RESERVED_PREFIX "kith-" /* prefix of reserved keys in Meta */
 
 /* ---- parts of a service ---- */
 
@@ -45,7 +45,7 @@ static int parse_meta(struct consul_reader *r, json_t *object, struct register_e
         struct pair *p = &meta[ret->meta_n++];
 
         p->key = arena_bytes(r->mem, bytes_str(key));
-        if (bytes_starts(p->key, bytes_str(RESERVED)))
+        if (bytes_starts(p->key, bytes_str(RESERVED_PREFIX)))
             return consul_refuse(r, "names in Meta that begin with kith- are reserved");
         bad |= p->key.len == 0 || p->key.len > PAIR_KEY_MAX ||
                consul_read_text(r, value, PAIR_VALUE_MAX, &p->value);
@@ -160,19 +160,19 @@ static bool is_nonempty_check(const json_t *check)
 /* Collects `Check`, then the items of `Checks`. Returns 1 on error. */
 static int list_checks(struct consul_reader *r, json_t *object, json_t ***ret, size_t *ret_n)
 {
-    json_t *one = consul_value(object, "Check"), *list = consul_value(object, "Checks");
+    json_t *single = consul_get_field(object, "Check"), *list = consul_get_field(object, "Checks");
     size_t n = 0;
 
     *ret = NULL;
     *ret_n = 0;
     if (list && !json_is_array(list))
         return consul_refuse(r, "Checks must be a list");
-    if (json_array_size(list) + (one != NULL) > REGISTER_ENDPOINT_CHECKS_MAX_ITEMS)
+    if (json_array_size(list) + (single != NULL) > REGISTER_ENDPOINT_CHECKS_MAX_ITEMS)
         return consul_refuse(r, "a service can have at most 16 checks");
     json_t **all = arena_array(r->mem, REGISTER_ENDPOINT_CHECKS_MAX_ITEMS, sizeof(json_t *));
 
-    if (one && is_nonempty_check(one))
-        all[n++] = one;
+    if (single && is_nonempty_check(single))
+        all[n++] = single;
     for (size_t i = 0; i < json_array_size(list); i++) {
         if (is_nonempty_check(json_array_get(list, i)))
             all[n++] = json_array_get(list, i);
@@ -210,7 +210,7 @@ static int refuse_unsupported(struct consul_reader *r, json_t *service)
                                          "SocketPath"};
 
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
-        json_t *other = consul_value(service, others[i]);
+        json_t *other = consul_get_field(service, others[i]);
 
         const char *text = json_string_value(other);
 
@@ -223,8 +223,8 @@ static int refuse_unsupported(struct consul_reader *r, json_t *service)
 
 static int parse_attributes(struct consul_reader *r, json_t *service, struct register_endpoint *ret)
 {
-    json_t *tags = consul_value(service, "Tags"), *meta = consul_value(service, "Meta");
-    json_t *port = consul_value(service, "Port");
+    json_t *tags = consul_get_field(service, "Tags"), *meta = consul_get_field(service, "Meta");
+    json_t *port = consul_get_field(service, "Port");
 
     return (tags && parse_tags(r, tags, ret)) || (meta && parse_meta(r, meta, ret)) ||
            (port && parse_port(r, port, ret)) || consul_read_traits(r, service, ret);
@@ -268,7 +268,7 @@ static int parse_report(struct consul_reader *r, json_t *report, struct report_e
 
     if (!json_is_object(report))
         return consul_refuse(r, "the body is not a JSON object");
-    if (!consul_value(report, "Status"))
+    if (!consul_get_field(report, "Status"))
         return consul_refuse(r, "a Status is needed: passing, warning or critical");
     if (parse_status(r, report, &ret->health) ||
         consul_read_member(r, report, "Output", CONSUL_BODY_MAX, &output))
@@ -368,20 +368,20 @@ static int parse_entry(struct consul_reader *r, json_t *json, struct consul_entr
 {
     json_t *meta;
 
-    json_t *service = consul_value(json, "Service");
+    json_t *service = consul_get_field(json, "Service");
 
     if (parse_node(r, json, ret) || (service && parse_entry_service(r, service, &ret->service)))
         return 1;
     struct register_endpoint host = {0};
 
-    meta = consul_value(json, "NodeMeta");
+    meta = consul_get_field(json, "NodeMeta");
     if (meta && parse_meta(r, meta, &host))
         return 1;
     ret->meta = host.meta;
     ret->meta_n = host.meta_n;
     if (service)
         return parse_entry_checks(r, json, &ret->service);
-    if (consul_value(json, "Check") || json_array_size(consul_value(json, "Checks")))
+    if (consul_get_field(json, "Check") || json_array_size(consul_get_field(json, "Checks")))
         return consul_refuse(r, "node checks are not supported: include the check's Service");
     return 0;
 }

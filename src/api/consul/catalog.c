@@ -11,34 +11,34 @@
 #include <string.h>
 
 /* Looks up the service that the path names; *ret is NULL if it is unknown. Returns false if the handler must return:
- * see exchange_blocks(). */
-static bool begin_service(struct exchange *x, const struct dir_service **ret)
+ * see exchange_await_change(). */
+static bool begin_service_read(struct exchange *x, const struct dir_service **ret)
 {
     struct directory *d = &x->hub->directory;
 
     /* The service "consul" consists of all members, unless a client registered that name. */
     bool members = bytes_equal_str(x->match.args[0], CONSUL_SERVICE_NAME) &&
-                   !directory_service(d, x->match.args[0]);
+                   !directory_read_service(d, x->match.args[0]);
 
-    if (exchange_blocks(x, members ? &d->nodes : directory_resource(d, x->match.args[0])))
+    if (exchange_await_change(x, members ? &d->nodes : directory_resource(d, x->match.args[0])))
         return false;
-    *ret = directory_service(d, x->match.args[0]);
+    *ret = directory_read_service(d, x->match.args[0]);
     if (!*ret && bytes_equal_str(x->match.args[0], CONSUL_SERVICE_NAME))
         *ret = consul_members_service(x);
     return true;
 }
 
 /* Appends the instance's checks that match the filter. */
-static void write_instance_checks(struct buf *out, struct exchange *x, const struct consul_group *g,
-                                  const struct filter *filter)
+static void write_instance_checks(struct buf *out, struct exchange *x,
+                                  const struct consul_instance *inst, const struct filter *filter)
 {
     const struct endpoint_check *checks;
-    uint32_t n = consul_checks(g, &checks, &x->mem);
+    uint32_t n = consul_get_checks(inst, &checks, &x->mem);
 
     for (uint32_t i = 0; i < n; i++) {
         size_t from = out->len;
 
-        consul_write_service_check(out, g, &checks[i], &x->mem);
+        consul_write_service_check(out, inst, &checks[i], &x->mem);
         consul_apply_filter(out, from, from, filter);
     }
 }
@@ -58,50 +58,50 @@ static void write_node_checks(struct buf *out, const struct lookup_member *m, ui
     }
 }
 
-void consul_write_health_entry(struct buf *out, struct exchange *x, const struct consul_group *g,
-                               const struct filter *filter)
+void consul_write_health_entry(struct buf *out, struct exchange *x,
+                               const struct consul_instance *inst, const struct filter *filter)
 {
-    struct lookup_member m = consul_node_of(x->hub, g);
+    struct lookup_member m = consul_node_of(x->hub, inst);
     size_t from = out->len;
 
     /* The instance still responds although its host's daemon is dead. */
-    if (m.state == MEMBER_STATE_DEAD && g->ports->health != ENDPOINT_HEALTH_CRITICAL)
+    if (m.state == MEMBER_STATE_DEAD && inst->endpoints->health != ENDPOINT_HEALTH_CRITICAL)
         m.restarting = true;
     json_open(out, '{');
     json_name(out, "Node");
-    consul_write_node_in_dc(out, consul_datacenter(x->hub, g->service), &m, g->index);
+    consul_write_node_in_dc(out, consul_datacenter(x->hub, inst->service), &m, inst->index);
     json_name(out, "Service");
-    consul_write_service(out, x->hub, g);
+    consul_write_service(out, x->hub, inst);
     json_name(out, "Checks");
     json_open(out, '[');
     /* External and remote nodes are not monitored. */
-    if (!consul_is_external(g) && !consul_cluster(g->service).len)
-        write_node_checks(out, &m, g->index, NULL);
-    write_instance_checks(out, x, g, NULL);
+    if (!consul_is_external(inst) && !consul_cluster_of(inst->service).len)
+        write_node_checks(out, &m, inst->index, NULL);
+    write_instance_checks(out, x, inst, NULL);
     json_close(out, ']');
     json_close(out, '}');
     consul_apply_filter(out, from, from, filter);
 }
 
 /* Appends one instance to a list, if it matches the filter. */
-typedef void group_writer(struct buf *out, struct exchange *x, const struct consul_group *g,
-                          const struct filter *filter);
+typedef void instance_writer(struct buf *out, struct exchange *x,
+                             const struct consul_instance *inst, const struct filter *filter);
 
-static void list_groups(struct exchange *x, group_writer *write,
-                        const struct filter_selector *selectors)
+static void list_instances(struct exchange *x, instance_writer *write,
+                           const struct filter_selector *selectors)
 {
     const struct dir_service *s;
-    const struct consul_group *groups = NULL;
+    const struct consul_instance *instances = NULL;
     const struct filter *filter;
 
-    if (consul_check_filtered(x, selectors, &filter) || !begin_service(x, &s))
+    if (consul_parse_filter(x, selectors, &filter) || !begin_service_read(x, &s))
         return;
     struct buf *out = response_json(x);
-    uint32_t n = s ? consul_select_instances(x, s, &groups) : 0;
+    uint32_t n = s ? consul_select_instances(x, s, &instances) : 0;
 
     json_open(out, '[');
     for (uint32_t i = 0; i < n; i++)
-        write(out, x, &groups[i], filter);
+        write(out, x, &instances[i], filter);
     json_close(out, ']');
 }
 
@@ -142,37 +142,37 @@ static const struct filter_selector health_selectors[] = {
 
 void consul_health_service(struct exchange *x)
 {
-    list_groups(x, consul_write_health_entry, health_selectors);
+    list_instances(x, consul_write_health_entry, health_selectors);
 }
 
 void consul_health_checks(struct exchange *x)
 {
-    list_groups(x, write_instance_checks, consul_check_selectors);
+    list_instances(x, write_instance_checks, consul_check_selectors);
 }
 
-static void write_catalog_entry(struct buf *out, struct exchange *x, const struct consul_group *g,
-                                const struct filter *filter)
+static void write_catalog_entry(struct buf *out, struct exchange *x,
+                                const struct consul_instance *inst, const struct filter *filter)
 {
-    struct lookup_member m = consul_node_of(x->hub, g);
+    struct lookup_member m = consul_node_of(x->hub, inst);
     size_t from = out->len;
     struct ulid_text text;
 
     json_open(out, '{');
     consul_write_uuid(out, "ID", &m.id);
-    json_text_of(out, "Node", m.name);
-    json_text_of(out, "Address", m.host);
-    json_text_of(out, "Datacenter", consul_datacenter(x->hub, g->service));
+    json_put_text(out, "Node", m.name);
+    json_put_text(out, "Address", m.host);
+    json_put_text(out, "Datacenter", consul_datacenter(x->hub, inst->service));
     consul_write_addresses(out, m.host);
     show_pairs(out, "NodeMeta", m.tags, m.tags_n);
-    json_text_of(out, "ServiceID", consul_id(g, &text));
-    json_text_of(out, "ServiceName", consul_base_name(g->service));
-    consul_write_tags(out, "ServiceTags", g);
-    json_text_of(out, "ServiceAddress", g->ports->addr);
-    consul_write_meta(out, "ServiceMeta", g);
-    json_unsigned_of(out, "ServicePort", g->ports->port);
-    consul_write_weights(out, "ServiceWeights", g);
-    consul_write_traits(out, "Service", g);
-    consul_write_indexes(out, g->index);
+    json_put_text(out, "ServiceID", consul_instance_id(inst, &text));
+    json_put_text(out, "ServiceName", consul_base_name(inst->service));
+    consul_write_tags(out, "ServiceTags", inst);
+    json_put_text(out, "ServiceAddress", inst->endpoints->addr);
+    consul_write_meta(out, "ServiceMeta", inst);
+    json_put_unsigned(out, "ServicePort", inst->endpoints->port);
+    consul_write_weights(out, "ServiceWeights", inst);
+    consul_write_traits(out, "Service", inst);
+    consul_write_indexes(out, inst->index);
     json_close(out, '}');
     consul_apply_filter(out, from, from, filter);
 }
@@ -204,7 +204,7 @@ static const struct filter_selector catalog_selectors[] = {
 
 void consul_catalog_service(struct exchange *x)
 {
-    list_groups(x, write_catalog_entry, catalog_selectors);
+    list_instances(x, write_catalog_entry, catalog_selectors);
 }
 
 /* `tags` is in the directory's format: consecutive NUL-terminated strings. */
@@ -224,12 +224,12 @@ static void write_tags(struct buf *out, struct bytes tags)
 
 /* True if the service has an instance on a node that matches the node-meta parameters. The service's fingerprint
  * lists its nodes in `parts`. */
-static bool is_on_wanted_node(const struct exchange *x, const struct fingerprint *p)
+static bool is_on_wanted_node(const struct exchange *x, const struct fingerprint *fp)
 {
     if (!target_has(&x->target, "node-meta"))
-        return p->parts_n > 0;
-    for (uint32_t i = 0; i < p->parts_n; i++) {
-        const struct dir_member *m = directory_member(&x->hub->directory, &p->parts[i].node);
+        return fp->parts_n > 0;
+    for (uint32_t i = 0; i < fp->parts_n; i++) {
+        const struct dir_member *m = directory_member(&x->hub->directory, &fp->parts[i].node);
 
         if (m && consul_node_matches(x, &m->info))
             return true;
@@ -249,18 +249,18 @@ static void write_filtered_service(struct exchange *x, const struct dir_service 
 {
     const struct filter *filter = x->work;
     struct buf scratch = {0}, tags = {0};
-    struct consul_group g;
+    struct consul_instance inst;
     uint32_t at = 0;
     bool matched = false;
 
-    if (!bytes_equal(consul_cluster(s), consul_wanted_cluster(x)))
+    if (!bytes_equal(consul_cluster_of(s), consul_wanted_cluster(x)))
         return;
-    while (consul_next_instance(s, &at, &g)) {
+    while (consul_next_instance(s, &at, &inst)) {
         buf_reset(&scratch);
-        write_catalog_entry(&scratch, x, &g, filter);
+        write_catalog_entry(&scratch, x, &inst, filter);
         matched = matched || scratch.len;
-        for (uint32_t i = 0; i < consul_tags_n(&g) && scratch.len; i++) {
-            struct bytes tag = consul_tag(&g, i), all = buf_bytes(&tags);
+        for (uint32_t i = 0; i < consul_tags_n(&inst) && scratch.len; i++) {
+            struct bytes tag = consul_tag(&inst, i), all = buf_bytes(&tags);
 
             buf_byte(&scratch, '\0');
             size_t from = scratch.len;
@@ -281,9 +281,9 @@ static void write_filtered_service(struct exchange *x, const struct dir_service 
 static bool is_remote_service(struct directory *d, struct bytes name)
 {
     const struct dir_service *s =
-        memchr(name.data, '@', name.len) ? directory_service(d, name) : NULL;
+        memchr(name.data, '@', name.len) ? directory_read_service(d, name) : NULL;
 
-    return s && consul_cluster(s).len;
+    return s && consul_cluster_of(s).len;
 }
 
 void consul_catalog_services(struct exchange *x)
@@ -291,21 +291,21 @@ void consul_catalog_services(struct exchange *x)
     struct directory *d = &x->hub->directory;
     const struct filter *filter;
 
-    if (consul_check_filtered(x, catalog_selectors, &filter) ||
-        exchange_blocks(x, filter ? &d->any : &d->list))
+    if (consul_parse_filter(x, catalog_selectors, &filter) ||
+        exchange_await_change(x, filter ? &d->any : &d->service_list))
         return;
     struct buf *out = response_json(x);
 
     json_open(out, '{');
     if (filter) {
         x->work = (void *)(uintptr_t)filter;
-        exchange_write(x, /* node= */ NULL, write_filtered_service, '}');
+        exchange_write_services(x, /* node= */ NULL, write_filtered_service, '}');
         return;
     }
     struct bytes cluster = consul_wanted_cluster(x);
 
     if (cluster.len) {
-        consul_peer_services(x, cluster, write_name);
+        consul_write_remote_services(x, cluster, write_name);
         json_close(out, '}');
         return;
     }
@@ -313,12 +313,12 @@ void consul_catalog_services(struct exchange *x)
     bool has_consul = false;
 
     for (const struct dir_name *n = directory_first_name(d); n; n = directory_next_name(n)) {
-        const struct fingerprint *p = n->fingerprint;
+        const struct fingerprint *fp = n->fingerprint;
 
         has_consul = has_consul || bytes_equal_str(n->name, CONSUL_SERVICE_NAME);
-        if (is_on_wanted_node(x, p) && !is_remote_service(d, n->name) &&
+        if (is_on_wanted_node(x, fp) && !is_remote_service(d, n->name) &&
             directory_permits(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
-            write_name(out, n->name, bytes_of(p->listed.data + 1, p->listed.len - 1));
+            write_name(out, n->name, bytes_of(fp->list_entry.data + 1, fp->list_entry.len - 1));
     }
     if (!has_consul)
         write_name(out, bytes_str(CONSUL_SERVICE_NAME), (struct bytes){0});
@@ -360,7 +360,7 @@ void consul_catalog_nodes(struct exchange *x)
     struct directory *d = &x->hub->directory;
     const struct filter *filter;
 
-    if (consul_check_filtered(x, node_selectors, &filter) || exchange_blocks(x, &d->nodes))
+    if (consul_parse_filter(x, node_selectors, &filter) || exchange_await_change(x, &d->nodes))
         return;
     struct buf *out = response_json(x);
 
@@ -370,31 +370,31 @@ void consul_catalog_nodes(struct exchange *x)
     json_close(out, ']');
 }
 
-/* Like begin_service(), for a node. A query for an unknown node blocks on the list of all nodes. */
-static bool begin_node(struct exchange *x, const struct dir_member **ret)
+/* Like begin_service_read(), for a node. A query for an unknown node blocks on the list of all nodes. */
+static bool begin_node_read(struct exchange *x, const struct dir_member **ret)
 {
     struct directory *d = &x->hub->directory;
-    struct dir_member *m = directory_named(d, x->match.args[0]);
+    struct dir_member *m = directory_member_by_name(d, x->match.args[0]);
 
     if (!m)
         m = directory_external_host(d, x->match.args[0]);
     if (m && !directory_permits_node(d, m->info.name))
         m = NULL;
     *ret = m;
-    return !exchange_blocks(x, m ? &m->resource : &d->nodes);
+    return !exchange_await_change(x, m ? &m->resource : &d->nodes);
 }
 
 /* `m` may be an external node (`foreign`): a registered host that is not a member. */
-static bool is_on_node(const struct consul_group *g, const struct lookup_member *m)
+static bool is_on_node(const struct consul_instance *inst, const struct lookup_member *m)
 {
     if (m->foreign)
-        return bytes_equal(consul_meta_of(g, CONSUL_META_HOST), m->name);
-    return ulid_equal(&g->ports->node, &m->id) && !consul_is_external(g);
+        return bytes_equal(consul_meta_of(inst, CONSUL_META_HOST), m->name);
+    return ulid_equal(&inst->endpoints->node, &m->id) && !consul_is_external(inst);
 }
 
 /* Iterates over the instances of all services on a node. Start with the node's first service in *s, and 0 in *at. */
 static bool next_instance_on(const struct dir_member *m, const struct dir_service **s, uint32_t *at,
-                             struct consul_group *ret)
+                             struct consul_instance *ret)
 {
     for (; *s; *s = directory_next_on(*s, &m->info.id), *at = 0) {
         while (consul_next_instance(*s, at, ret)) {
@@ -410,10 +410,10 @@ void consul_health_node(struct exchange *x)
 {
     const struct dir_member *m;
     const struct filter *filter;
-    struct consul_group g;
+    struct consul_instance inst;
     uint32_t at = 0;
 
-    if (consul_check_filtered(x, consul_check_selectors, &filter) || !begin_node(x, &m))
+    if (consul_parse_filter(x, consul_check_selectors, &filter) || !begin_node_read(x, &m))
         return;
     const struct dir_service *s = m ? directory_first_on(&x->hub->directory, &m->info.id) : NULL;
     struct buf *out = response_json(x);
@@ -421,8 +421,8 @@ void consul_health_node(struct exchange *x)
     json_open(out, '[');
     if (m && !m->info.foreign) /* external nodes are not monitored */
         write_node_checks(out, &m->info, m->resource.index, filter);
-    while (m && next_instance_on(m, &s, &at, &g))
-        write_instance_checks(out, x, &g, filter);
+    while (m && next_instance_on(m, &s, &at, &inst))
+        write_instance_checks(out, x, &inst, filter);
     json_close(out, ']');
 }
 
@@ -430,11 +430,11 @@ void consul_catalog_node(struct exchange *x)
 {
     const struct dir_member *m;
     const struct filter *filter;
-    struct consul_group g;
+    struct consul_instance inst;
     struct ulid_text text;
     uint32_t at = 0;
 
-    if (consul_check_filtered(x, consul_service_selectors, &filter) || !begin_node(x, &m))
+    if (consul_parse_filter(x, consul_service_selectors, &filter) || !begin_node_read(x, &m))
         return;
     const struct dir_service *s = m ? directory_first_on(&x->hub->directory, &m->info.id) : NULL;
     struct buf *out = response_json(x);
@@ -448,14 +448,14 @@ void consul_catalog_node(struct exchange *x)
     consul_write_node(out, x->hub, &m->info, m->resource.index);
     json_name(out, "Services");
     json_open(out, '{');
-    while (next_instance_on(m, &s, &at, &g)) {
+    while (next_instance_on(m, &s, &at, &inst)) {
         size_t from = out->len;
 
-        json_text(out, consul_id(&g, &text));
+        json_text(out, consul_instance_id(&inst, &text));
         buf_byte(out, ':');
         size_t object = out->len;
 
-        consul_write_service(out, x->hub, &g);
+        consul_write_service(out, x->hub, &inst);
         consul_apply_filter(out, from, object, filter);
     }
     json_close(out, '}');
@@ -467,10 +467,10 @@ void consul_catalog_node_services(struct exchange *x)
 {
     const struct dir_member *m;
     const struct filter *filter;
-    struct consul_group g;
+    struct consul_instance inst;
     uint32_t at = 0;
 
-    if (consul_check_filtered(x, consul_service_selectors, &filter) || !begin_node(x, &m))
+    if (consul_parse_filter(x, consul_service_selectors, &filter) || !begin_node_read(x, &m))
         return;
     const struct dir_service *s = m ? directory_first_on(&x->hub->directory, &m->info.id) : NULL;
     struct buf *out = response_json(x);
@@ -483,10 +483,10 @@ void consul_catalog_node_services(struct exchange *x)
         buf_str(out, "null");
     json_name(out, "Services");
     json_open(out, '[');
-    while (m && next_instance_on(m, &s, &at, &g)) {
+    while (m && next_instance_on(m, &s, &at, &inst)) {
         size_t from = out->len;
 
-        consul_write_service(out, x->hub, &g);
+        consul_write_service(out, x->hub, &inst);
         consul_apply_filter(out, from, from, filter);
     }
     json_close(out, ']');

@@ -80,6 +80,6 @@ void consul_catalog_register(struct exchange *x);
 void consul_catalog_deregister(struct exchange *x);
 
 /* Responds to unsupported ACL endpoints with 401 and an explanation, for any method. */
-void consul_no_acl(struct exchange *x);
+void consul_refuse_acl(struct exchange *x);
 
 #endif

@@ -11,12 +11,12 @@
 
 /* ---- incoming events ---- */
 
-static bool has_matching_tag(const struct consul_group *g, struct bytes filter)
+static bool has_matching_tag(const struct consul_instance *inst, struct bytes filter)
 {
-    uint32_t n = consul_tags_n(g);
+    uint32_t n = consul_tags_n(inst);
 
     for (uint32_t i = 0; i < n; i++) {
-        if (event_match(filter, consul_tag(g, i)))
+        if (event_match(filter, consul_tag(inst, i)))
             return true;
     }
     return false;
@@ -27,14 +27,14 @@ static bool has_matching_service(struct hub *hub, const struct user_event *e)
 {
     for (const struct dir_service *s = directory_first_on(&hub->directory, &hub->self); s;
          s = directory_next_on(s, &hub->self)) {
-        struct consul_group g;
+        struct consul_instance inst;
         uint32_t at = 0;
 
         if (!event_match(e->service_filter, s->name))
             continue;
-        while (consul_next_instance(s, &at, &g)) {
-            if (ulid_equal(&g.ports->node, &hub->self) && !consul_is_external(&g) &&
-                (!e->tag_filter.len || has_matching_tag(&g, e->tag_filter)))
+        while (consul_next_instance(s, &at, &inst)) {
+            if (ulid_equal(&inst.endpoints->node, &hub->self) && !consul_is_external(&inst) &&
+                (!e->tag_filter.len || has_matching_tag(&inst, e->tag_filter)))
                 return true;
         }
     }
@@ -67,20 +67,20 @@ static void write_event(struct buf *out, const struct user_event *e, uint64_t in
 {
     json_open(out, '{');
     consul_write_uuid(out, "ID", &e->id);
-    json_text_of(out, "Name", e->name);
-    json_base64_of(out, "Payload", e->payload);
-    json_text_of(out, "NodeFilter", e->node_filter);
-    json_text_of(out, "ServiceFilter", e->service_filter);
-    json_text_of(out, "TagFilter", e->tag_filter);
-    json_unsigned_of(out, "Version", 1);
-    json_unsigned_of(out, "LTime", index);
+    json_put_text(out, "Name", e->name);
+    json_put_base64(out, "Payload", e->payload);
+    json_put_text(out, "NodeFilter", e->node_filter);
+    json_put_text(out, "ServiceFilter", e->service_filter);
+    json_put_text(out, "TagFilter", e->tag_filter);
+    json_put_unsigned(out, "Version", 1);
+    json_put_unsigned(out, "LTime", index);
     json_close(out, '}');
 }
 
 static int read_filter(struct exchange *x, const char *name, struct bytes *ret)
 {
     *ret = target_get(&x->target, name);
-    if (event_filter_ok(*ret) && ret->len <= USER_EVENT_NODE_FILTER_MAX)
+    if (event_filter_is_valid(*ret) && ret->len <= USER_EVENT_NODE_FILTER_MAX)
         return 0;
     response_error(x, 400, "bad_request",
                    "%s: regular expressions may only have letters, digits, spaces and - _ / :, "
@@ -92,7 +92,7 @@ static int read_filter(struct exchange *x, const char *name, struct bytes *ret)
 /* Returns 0, or 1 after setting an error response. */
 static int read_event(struct exchange *x, struct user_event *e)
 {
-    *e = (struct user_event){.id = identity_fresh_id(clock_wall_us() / KITH_MS),
+    *e = (struct user_event){.id = identity_new_id(clock_wall_us() / KITH_MS),
                              .name = x->match.args[0],
                              .payload = buf_bytes(&x->body)};
     if (e->name.len > USER_EVENT_NAME_MAX) {
@@ -137,7 +137,7 @@ void consul_event_fire(struct exchange *x)
     struct user_event e;
     struct buf message = {0}, request = {0};
 
-    if (consul_check_query(x) || read_event(x, &e))
+    if (consul_validate_query(x) || read_event(x, &e))
         return;
     user_event_encode(&message, &e);
     struct bytes payload = buf_bytes(&message);
@@ -159,7 +159,8 @@ void consul_event_list(struct exchange *x)
         response_error(x, 400, "bad_request", "events can only be filtered by name");
         return;
     }
-    if (consul_check_query(x) || exchange_blocks(x, event_list_resource(&x->hub->events, name)))
+    if (consul_validate_query(x) ||
+        exchange_await_change(x, event_list_resource(&x->hub->events, name)))
         return;
     struct buf *out = response_json(x);
 

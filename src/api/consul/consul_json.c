@@ -26,7 +26,7 @@ json_t *consul_parse(struct bytes body, const char **why)
 }
 
 /* "ServiceID", "serviceid" and "service_id" are equivalent. */
-static bool same_name(const char *key, const char *name)
+static bool is_same_name(const char *key, const char *name)
 {
     for (; *key; key++) {
         if (*key == '_')
@@ -38,14 +38,14 @@ static bool same_name(const char *key, const char *name)
     return *name == '\0';
 }
 
-json_t *consul_value(json_t *object, const char *name)
+json_t *consul_get_field(json_t *object, const char *name)
 {
     const char *key;
     json_t *value;
 
     json_object_foreach(object, key, value)
     {
-        if (same_name(key, name))
+        if (is_same_name(key, name))
             return json_is_null(value) ? NULL : value;
     }
     return NULL;
@@ -67,13 +67,13 @@ int consul_read_text(struct consul_reader *r, json_t *value, size_t max, struct 
 int consul_read_member(struct consul_reader *r, json_t *object, const char *name, size_t max,
                        struct bytes *ret)
 {
-    json_t *value = consul_value(object, name);
+    json_t *value = consul_get_field(object, name);
 
     return value ? consul_read_text(r, value, max, ret) : 0;
 }
 
 /* Go's durations are in nanoseconds, but Consul interprets very small numbers as seconds. */
-static kith_time number_us(json_int_t number)
+static kith_time number_to_us(json_int_t number)
 {
     return number < 1000 ? number * KITH_SEC : number / 1000;
 }
@@ -81,13 +81,13 @@ static kith_time number_us(json_int_t number)
 int consul_read_duration(struct consul_reader *r, json_t *object, const char *name,
                          uint32_t *ret_ms)
 {
-    json_t *value = consul_value(object, name);
+    json_t *value = consul_get_field(object, name);
     kith_time us = 0;
 
     if (!value || (json_is_string(value) && json_string_length(value) == 0))
         return 0;
     if (json_is_integer(value) && json_integer_value(value) >= 0)
-        us = number_us(json_integer_value(value));
+        us = number_to_us(json_integer_value(value));
     else if (!json_is_string(value) ||
              read_duration(bytes_of(json_string_value(value), json_string_length(value)), &us))
         return consul_refuse(
@@ -102,7 +102,7 @@ int consul_read_duration(struct consul_reader *r, json_t *object, const char *na
 
 int consul_read_unsigned(struct consul_reader *r, json_t *object, const char *name, uint64_t *ret)
 {
-    json_t *value = consul_value(object, name);
+    json_t *value = consul_get_field(object, name);
 
     if (!value)
         return 0;

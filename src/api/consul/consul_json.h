@@ -23,7 +23,7 @@ int consul_refuse(struct consul_reader *r, const char *why);
 json_t *consul_parse(struct bytes body, const char **why);
 
 /* Returns a borrowed member, or NULL if it is absent or null. */
-json_t *consul_value(json_t *object, const char *name);
+json_t *consul_get_field(json_t *object, const char *name);
 
 /* These return 0, or 1 with r->why set. An absent member leaves *ret unchanged. */
 int consul_read_text(struct consul_reader *r, json_t *value, size_t max, struct bytes *ret);

@@ -4,9 +4,9 @@
 #include "api/consul/consul_render.h"
 #include "lib/base/ascii.h"
 
-int consul_check_keys(struct exchange *x)
+int consul_validate_kv_request(struct exchange *x)
 {
-    if (consul_check_scope(x))
+    if (consul_validate_scope(x))
         return 1;
     if (x->match.args_n && x->match.args[0].len > KEY_OP_KEY_MAX) {
         response_error(x, 400, "bad_request", "a key is limited to %u bytes", KEY_OP_KEY_MAX);

@@ -8,7 +8,7 @@
 
 /* Rejects unsupported scope parameters, overlong keys, and requests that arrive before the key cache is ready.
  * Returns 0, or 1 after setting an error response. */
-int consul_check_keys(struct exchange *x);
+int consul_validate_kv_request(struct exchange *x);
 
 /* Parses "01234567-89ab-cdef-0123-456789abcdef". Returns 1 on error. */
 int consul_read_uuid(struct bytes text, struct ulid *ret);

@@ -54,20 +54,20 @@ struct health_summary { /* over the requested instances */
     enum endpoint_health worst;
 };
 
-static void write_instance_health(struct exchange *x, const struct consul_group *g)
+static void write_instance_health(struct exchange *x, const struct consul_instance *inst)
 {
     struct buf *out = &x->response.body;
     const struct endpoint_check *checks;
-    uint32_t n = consul_checks(g, &checks, &x->mem);
+    uint32_t n = consul_get_checks(inst, &checks, &x->mem);
 
     json_open(out, '{');
-    json_string_of(out, "AggregatedStatus", endpoint_health_name(g->ports->health));
+    json_put_string(out, "AggregatedStatus", endpoint_health_name(inst->endpoints->health));
     json_name(out, "Service");
-    consul_write_service(out, x->hub, g);
+    consul_write_service(out, x->hub, inst);
     json_name(out, "Checks");
     json_open(out, '[');
     for (uint32_t i = 0; i < n; i++)
-        consul_write_service_check(out, g, &checks[i], &x->mem);
+        consul_write_service_check(out, inst, &checks[i], &x->mem);
     json_close(out, ']');
     json_close(out, '}');
 }
@@ -80,19 +80,20 @@ static struct health_summary write_matching_instances(struct exchange *x, bool b
 
     for (const struct dir_service *s = directory_first_on(d, &x->hub->self); s;
          s = directory_next_on(s, &x->hub->self)) {
-        struct consul_group g;
+        struct consul_instance inst;
         struct ulid_text text;
         uint32_t at = 0;
 
         if (!by_id && !bytes_equal(s->name, x->match.args[0]))
             continue;
-        while (consul_next_instance(s, &at, &g)) {
-            if (!ulid_equal(&g.ports->node, &x->hub->self) || consul_is_external(&g) ||
-                (by_id && !bytes_equal(consul_id(&g, &text), x->match.args[0])))
+        while (consul_next_instance(s, &at, &inst)) {
+            if (!ulid_equal(&inst.endpoints->node, &x->hub->self) || consul_is_external(&inst) ||
+                (by_id && !bytes_equal(consul_instance_id(&inst, &text), x->match.args[0])))
                 continue;
-            write_instance_health(x, &g);
+            write_instance_health(x, &inst);
             summary.n++;
-            summary.worst = g.ports->health > summary.worst ? g.ports->health : summary.worst;
+            summary.worst =
+                inst.endpoints->health > summary.worst ? inst.endpoints->health : summary.worst;
         }
     }
     return summary;
@@ -104,7 +105,7 @@ static void show_health(struct exchange *x, bool by_id)
                                         [ENDPOINT_HEALTH_WARNING] = 429,
                                         [ENDPOINT_HEALTH_CRITICAL] = 503};
 
-    if (consul_check_scope(x))
+    if (consul_validate_scope(x))
         return;
     struct buf *out = response_json(x);
 
@@ -141,11 +142,11 @@ static void write_memory(struct buf *out, const struct sysinfo *s)
 
     json_name(out, "Memory");
     json_open(out, '{');
-    json_unsigned_of(out, "total", total);
-    json_unsigned_of(out, "available", left + s->bufferram * unit);
-    json_unsigned_of(out, "used", total - left);
-    json_unsigned_of(out, "usedPercent", total ? (total - left) * 100 / total : 0);
-    json_unsigned_of(out, "free", left);
+    json_put_unsigned(out, "total", total);
+    json_put_unsigned(out, "available", left + s->bufferram * unit);
+    json_put_unsigned(out, "used", total - left);
+    json_put_unsigned(out, "usedPercent", total ? (total - left) * 100 / total : 0);
+    json_put_unsigned(out, "free", left);
     json_close(out, '}');
 }
 
@@ -161,11 +162,11 @@ static void write_disk(struct buf *out)
     uint64_t total = (uint64_t)v.f_blocks * v.f_frsize, left = (uint64_t)v.f_bavail * v.f_frsize;
 
     json_open(out, '{');
-    json_string_of(out, "path", "/");
-    json_unsigned_of(out, "total", total);
-    json_unsigned_of(out, "free", left);
-    json_unsigned_of(out, "used", total - left);
-    json_unsigned_of(out, "usedPercent", total ? (total - left) * 100 / total : 0);
+    json_put_string(out, "path", "/");
+    json_put_unsigned(out, "total", total);
+    json_put_unsigned(out, "free", left);
+    json_put_unsigned(out, "used", total - left);
+    json_put_unsigned(out, "usedPercent", total ? (total - left) * 100 / total : 0);
     json_close(out, '}');
 }
 
@@ -185,13 +186,13 @@ void consul_agent_host(struct exchange *x)
     buf_str(out, "[]");
     json_name(out, "Host");
     json_open(out, '{');
-    json_string_of(out, "hostname", u.nodename);
-    json_unsigned_of(out, "uptime", (uint64_t)s.uptime);
-    json_unsigned_of(out, "bootTime", (uint64_t)(now - s.uptime));
-    json_unsigned_of(out, "procs", s.procs);
-    json_string_of(out, "os", "linux");
-    json_string_of(out, "kernelVersion", u.release);
-    json_string_of(out, "kernelArch", u.machine);
+    json_put_string(out, "hostname", u.nodename);
+    json_put_unsigned(out, "uptime", (uint64_t)s.uptime);
+    json_put_unsigned(out, "bootTime", (uint64_t)(now - s.uptime));
+    json_put_unsigned(out, "procs", s.procs);
+    json_put_string(out, "os", "linux");
+    json_put_string(out, "kernelVersion", u.release);
+    json_put_string(out, "kernelArch", u.machine);
     json_close(out, '}');
     write_disk(out);
     json_name(out, "CollectionTime");

@@ -17,12 +17,12 @@ static bool is_default(struct bytes name)
     return !name.len || bytes_equal_str(name, "default");
 }
 
-int consul_check_scope(struct exchange *x)
+int consul_validate_scope(struct exchange *x)
 {
     const struct target *t = &x->target;
     struct bytes cluster = consul_wanted_cluster(x);
 
-    if (cluster.len && !consul_targets_peer(x, cluster)) {
+    if (cluster.len && !consul_route_to_cluster(x, cluster)) {
         response_error(x, 500, "not_found", "No path to datacenter");
         return 1;
     }
@@ -37,14 +37,14 @@ static int check_common(struct exchange *x)
 {
     struct bytes near = target_get(&x->target, "near");
 
-    if (consul_check_scope(x))
+    if (consul_validate_scope(x))
         return 1;
     if (near.len && !bytes_equal_str(near, "_agent") && !bytes_equal_str(near, x->hub->name))
         return refuse_request(x, "near: expected _agent; distances from other nodes are not known");
     return 0;
 }
 
-int consul_check_query(struct exchange *x)
+int consul_validate_query(struct exchange *x)
 {
     if (target_has(&x->target, "filter"))
         return refuse_request(x, "this list does not support filters");
@@ -75,8 +75,8 @@ const struct filter_selector consul_service_selectors[] = {
     {NULL, FILTER_TEXT},
 };
 
-int consul_check_filtered(struct exchange *x, const struct filter_selector *selectors,
-                          const struct filter **ret)
+int consul_parse_filter(struct exchange *x, const struct filter_selector *selectors,
+                        const struct filter **ret)
 {
     struct bytes text = target_get(&x->target, "filter");
     const char *why;
@@ -103,15 +103,15 @@ void consul_apply_filter(struct buf *out, size_t from, size_t object, const stru
 }
 
 /* Tags are compared without regard to case, as Consul does. */
-static bool same_tag(struct bytes a, struct bytes b)
+static bool is_same_tag(struct bytes a, struct bytes b)
 {
     return a.len == b.len && strncasecmp((const char *)a.data, (const char *)b.data, a.len) == 0;
 }
 
-static bool has_tag(const struct consul_group *g, struct bytes tag)
+static bool has_tag(const struct consul_instance *inst, struct bytes tag)
 {
-    for (uint32_t i = 0; i < consul_tags_n(g); i++) {
-        if (same_tag(consul_tag(g, i), tag))
+    for (uint32_t i = 0; i < consul_tags_n(inst); i++) {
+        if (is_same_tag(consul_tag(inst, i), tag))
             return true;
     }
     return false;
@@ -131,7 +131,7 @@ bool consul_node_matches(const struct exchange *x, const struct lookup_member *m
     struct bytes want;
     unsigned at = 0;
 
-    while (target_each(&x->target, "node-meta", &at, &want)) {
+    while (target_next_value(&x->target, "node-meta", &at, &want)) {
         const uint8_t *colon = memchr(want.data, ':', want.len);
         size_t len = colon ? (size_t)(colon - want.data) : want.len;
         struct bytes value = colon ? bytes_of(colon + 1, want.len - len - 1) : (struct bytes){0};
@@ -142,16 +142,16 @@ bool consul_node_matches(const struct exchange *x, const struct lookup_member *m
     return true;
 }
 
-static bool is_selected(const struct exchange *x, const struct consul_group *g)
+static bool is_selected(const struct exchange *x, const struct consul_instance *inst)
 {
-    struct lookup_member m = consul_node_of(x->hub, g);
+    struct lookup_member m = consul_node_of(x->hub, inst);
     struct bytes tag;
     unsigned at = 0;
 
-    if (target_flag(&x->target, "passing") && g->ports->health != ENDPOINT_HEALTH_PASSING)
+    if (target_flag(&x->target, "passing") && inst->endpoints->health != ENDPOINT_HEALTH_PASSING)
         return false;
-    while (target_each(&x->target, "tag", &at, &tag)) {
-        if (tag.len && !has_tag(g, tag))
+    while (target_next_value(&x->target, "tag", &at, &tag)) {
+        if (tag.len && !has_tag(inst, tag))
             return false;
     }
     return consul_node_matches(x, &m);
@@ -159,31 +159,32 @@ static bool is_selected(const struct exchange *x, const struct consul_group *g)
 
 static int compare_near(const void *a, const void *b)
 {
-    const struct consul_group *x = a, *y = b;
-    uint32_t i = x->ports->distance_us, k = y->ports->distance_us;
+    const struct consul_instance *x = a, *y = b;
+    uint32_t i = x->endpoints->distance_us, k = y->endpoints->distance_us;
 
     if (i != k)
         return i < k ? -1 : 1;
-    return x->ports < y->ports ? -1 : x->ports > y->ports; /* keep the sort stable */
+    return x->endpoints < y->endpoints ? -1
+                                       : x->endpoints > y->endpoints; /* keep the sort stable */
 }
 
-void consul_sort_near(struct consul_group *groups, uint32_t n)
+void consul_sort_by_distance(struct consul_instance *instances, uint32_t n)
 {
     if (n)
-        qsort(groups, n, sizeof(*groups), compare_near);
+        qsort(instances, n, sizeof(*instances), compare_near);
 }
 
 uint32_t consul_select_instances(struct exchange *x, const struct dir_service *s,
-                                 const struct consul_group **ret)
+                                 const struct consul_instance **ret)
 {
-    struct consul_group *list = arena_array(&x->mem, s->info.endpoints_n, sizeof(*list));
+    struct consul_instance *list = arena_array(&x->mem, s->info.endpoints_n, sizeof(*list));
     uint32_t count = 0, at = 0;
 
     while (consul_next_instance(s, &at, &list[count]))
         count += is_selected(x, &list[count]);
     x->response.no_cache = target_get(&x->target, "near").len > 0;
     if (x->response.no_cache)
-        consul_sort_near(list, count);
+        consul_sort_by_distance(list, count);
     *ret = list;
     return count;
 }

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-struct bytes consul_cluster(const struct dir_service *s)
+struct bytes consul_cluster_of(const struct dir_service *s)
 {
     for (uint32_t i = 0; i < s->info.meta_n; i++) {
         if (bytes_equal_str(s->info.meta[i].key, LOOKUP_META_CLUSTER))
@@ -17,7 +17,7 @@ struct bytes consul_cluster(const struct dir_service *s)
 
 struct bytes consul_base_name(const struct dir_service *s)
 {
-    size_t cluster = consul_cluster(s).len;
+    size_t cluster = consul_cluster_of(s).len;
 
     return cluster && s->name.len > cluster ? bytes_of(s->name.data, s->name.len - cluster - 1)
                                             : s->name;
@@ -25,7 +25,7 @@ struct bytes consul_base_name(const struct dir_service *s)
 
 struct bytes consul_datacenter(const struct hub *hub, const struct dir_service *s)
 {
-    struct bytes cluster = consul_cluster(s);
+    struct bytes cluster = consul_cluster_of(s);
 
     return cluster.len ? cluster : bytes_str(hub->datacenter);
 }
@@ -63,11 +63,11 @@ static struct bytes qualify_name(struct exchange *x, struct bytes name, struct b
 
 bool consul_knows_cluster(struct exchange *x, struct bytes cluster)
 {
-    return directory_service(&x->hub->directory, qualify_name(x, (struct bytes){0}, cluster)) !=
-           NULL;
+    return directory_read_service(&x->hub->directory,
+                                  qualify_name(x, (struct bytes){0}, cluster)) != NULL;
 }
 
-bool consul_targets_peer(struct exchange *x, struct bytes cluster)
+bool consul_route_to_cluster(struct exchange *x, struct bytes cluster)
 {
     static const char *const supported[] = {"/v1/health/service/:", "/v1/health/checks/:",
                                             "/v1/catalog/service/:", "/v1/catalog/services"};
@@ -84,18 +84,19 @@ bool consul_targets_peer(struct exchange *x, struct bytes cluster)
     return true;
 }
 
-void consul_peer_services(struct exchange *x, struct bytes cluster,
-                          void (*write)(struct buf *out, struct bytes name, struct bytes tags))
+void consul_write_remote_services(struct exchange *x, struct bytes cluster,
+                                  void (*write)(struct buf *out, struct bytes name,
+                                                struct bytes tags))
 {
     struct directory *d = &x->hub->directory;
 
     for (const struct dir_name *n = directory_first_name(d); n; n = directory_next_name(n)) {
-        const struct fingerprint *p = n->fingerprint;
+        const struct fingerprint *fp = n->fingerprint;
 
-        if (has_cluster_suffix(n->name, cluster) && p->parts_n &&
+        if (has_cluster_suffix(n->name, cluster) && fp->parts_n &&
             directory_permits(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
             write(&x->response.body, bytes_of(n->name.data, n->name.len - cluster.len - 1),
-                  bytes_of(p->listed.data + 1, p->listed.len - 1));
+                  bytes_of(fp->list_entry.data + 1, fp->list_entry.len - 1));
     }
 }
 

@@ -6,7 +6,7 @@
 
 /* ---- the parts of Consul that Kith does not implement ---- */
 
-void consul_no_acl(struct exchange *x)
+void consul_refuse_acl(struct exchange *x)
 {
     /* Mimics Consul with ACLs disabled, a response that its clients recognize. */
     response_error(x, 401, "not_allowed",
@@ -27,7 +27,7 @@ static const struct {
     {"internal", "this path belongs to Consul's UI: Kith's dashboard is at /"},
 };
 
-static void consul_unsupported(struct exchange *x)
+static void refuse_unsupported(struct exchange *x)
 {
     const char *why = "Kith does not implement Consul's service mesh API: no proxies, intentions "
                       "or configuration entries";
@@ -40,9 +40,9 @@ static void consul_unsupported(struct exchange *x)
 }
 
 /* Lists the instances that are in Consul's service mesh or behind its gateways: there are none. */
-static void consul_no_mesh(struct exchange *x)
+static void respond_no_mesh(struct exchange *x)
 {
-    if (exchange_blocks(x, directory_resource(&x->hub->directory, x->match.args[0])))
+    if (exchange_await_change(x, directory_resource(&x->hub->directory, x->match.args[0])))
         return;
     struct buf *out = response_json(x);
 
@@ -67,18 +67,19 @@ static const struct route routes[] = {
     {METHOD_GET, ROUTE_READS, "/v1/catalog/nodes", consul_catalog_nodes, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/catalog/datacenters", consul_catalog_datacenters,
      ROUTE_UNCHECKED},
-    {METHOD_GET, ROUTE_READS, "/v1/health/connect/:", consul_no_mesh, ROUTE_UNCHECKED},
-    {METHOD_GET, ROUTE_READS, "/v1/health/ingress/:", consul_no_mesh, ROUTE_UNCHECKED},
-    {METHOD_GET, ROUTE_READS, "/v1/catalog/connect/:", consul_no_mesh, ROUTE_UNCHECKED},
-    {METHOD_GET, ROUTE_READS, "/v1/catalog/gateway-services/:", consul_no_mesh, ROUTE_UNCHECKED},
+    {METHOD_GET, ROUTE_READS, "/v1/health/connect/:", respond_no_mesh, ROUTE_UNCHECKED},
+    {METHOD_GET, ROUTE_READS, "/v1/health/ingress/:", respond_no_mesh, ROUTE_UNCHECKED},
+    {METHOD_GET, ROUTE_READS, "/v1/catalog/connect/:", respond_no_mesh, ROUTE_UNCHECKED},
+    {METHOD_GET, ROUTE_READS, "/v1/catalog/gateway-services/:", respond_no_mesh, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/agent/self", consul_agent_self, ROUTE_ON_HOST(SEE, AGENT)},
     {METHOD_GET, ROUTE_READS, "/v1/agent/version", consul_agent_version, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/agent/monitor", consul_agent_monitor,
      ROUTE_ON_HOST(READ, AGENT)},
     {METHOD_PUT, ROUTE_CHANGES, "/v1/agent/reload", consul_agent_reload,
      ROUTE_ON_HOST(WRITE, AGENT)},
-    {METHOD_PUT, ROUTE_CHANGES, "/v1/agent/token/:", consul_no_acl, ROUTE_ON_HOST(WRITE, AGENT)},
-    {METHODS_ALL, ROUTE_READS, "/v1/agent/connect/*", consul_unsupported, ROUTE_UNCHECKED},
+    {METHOD_PUT, ROUTE_CHANGES, "/v1/agent/token/:", consul_refuse_acl,
+     ROUTE_ON_HOST(WRITE, AGENT)},
+    {METHODS_ALL, ROUTE_READS, "/v1/agent/connect/*", refuse_unsupported, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/agent/members", consul_agent_members, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/agent/services", consul_agent_services, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/agent/checks", consul_agent_checks, ROUTE_UNCHECKED},
@@ -147,7 +148,7 @@ static const struct route routes[] = {
     {METHOD_DELETE, ROUTE_CHANGES, "/v1/acl/role/:", acl_delete, ROUTE_UNCHECKED},
     {METHOD_POST, ROUTE_OPEN, "/v1/acl/login", acl_login, ROUTE_UNCHECKED},
     {METHOD_POST, ROUTE_CHANGES, "/v1/acl/logout", acl_logout, ROUTE_UNCHECKED},
-    {METHODS_ALL, ROUTE_READS, "/v1/acl/*", consul_no_acl, ROUTE_UNCHECKED},
+    {METHODS_ALL, ROUTE_READS, "/v1/acl/*", consul_refuse_acl, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/query", consul_query_list, ROUTE_UNCHECKED},
     {METHOD_POST, ROUTE_CHANGES, "/v1/query", consul_query_create, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/query/:", consul_query_get, ROUTE_UNCHECKED},
@@ -155,18 +156,18 @@ static const struct route routes[] = {
     {METHOD_DELETE, ROUTE_CHANGES, "/v1/query/:", consul_query_delete, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/query/:/execute", consul_query_execute, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/query/:/explain", consul_query_explain, ROUTE_UNCHECKED},
-    {METHODS_ALL, ROUTE_READS, "/v1/coordinate/*", consul_unsupported, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/operator/*", consul_unsupported, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/connect/*", consul_unsupported, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/config", consul_unsupported, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/config/*", consul_unsupported, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/discovery-chain/:", consul_unsupported, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/exported-services", consul_unsupported, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/imported-services", consul_unsupported, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/peerings", consul_unsupported, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/peering/*", consul_unsupported, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/internal/*", consul_unsupported, ROUTE_ADMIN},
-    {METHODS_ALL, ROUTE_READS, "/v1/snapshot", consul_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/coordinate/*", refuse_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/operator/*", refuse_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/connect/*", refuse_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/config", refuse_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/config/*", refuse_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/discovery-chain/:", refuse_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/exported-services", refuse_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/imported-services", refuse_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/peerings", refuse_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/peering/*", refuse_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/internal/*", refuse_unsupported, ROUTE_ADMIN},
+    {METHODS_ALL, ROUTE_READS, "/v1/snapshot", refuse_unsupported, ROUTE_ADMIN},
     {METHOD_GET, ROUTE_READS, "/v1/status/leader", consul_status_leader, ROUTE_UNCHECKED},
     {METHOD_GET, ROUTE_READS, "/v1/status/peers", consul_status_peers, ROUTE_UNCHECKED},
 };

@@ -22,7 +22,7 @@ static bool is_local_node(const struct exchange *x, struct bytes node)
 /* Only a member itself may register its services. Returns 0, or 1 after setting an error response. */
 static int check_node(struct exchange *x, struct bytes node)
 {
-    if (is_local_node(x, node) || !directory_named(&x->hub->directory, node))
+    if (is_local_node(x, node) || !directory_member_by_name(&x->hub->directory, node))
         return 0;
     response_error(x, 400, "bad_request", BYTES_FMT " is a member: send the request to that host",
                    BYTES_ARG(node));
@@ -30,7 +30,7 @@ static int check_node(struct exchange *x, struct bytes node)
 }
 
 /* Returns "HOST/ID", because IDs are unique only within a node. */
-static struct bytes full_name(struct exchange *x, struct bytes node, struct bytes id)
+static struct bytes qualify_id(struct exchange *x, struct bytes node, struct bytes id)
 {
     return bytes_str(
         arena_printf(&x->mem, BYTES_FMT "/" BYTES_FMT, BYTES_ARG(node), BYTES_ARG(id)));
@@ -49,7 +49,7 @@ static int attach_to_node(struct exchange *x, const struct consul_entry *e,
     meta[r->meta_n + 1] = (struct pair){bytes_str(CONSUL_META_ADDRESS), e->address};
     r->meta = meta;
     r->meta_n += 2;
-    r->name = full_name(x, e->node, r->name);
+    r->name = qualify_id(x, e->node, r->name);
     if (!r->addr.len)
         r->addr = e->address;
     if (r->name.len <= REGISTER_ENDPOINT_NAME_MAX && r->meta_n <= REGISTER_ENDPOINT_META_MAX_ITEMS)
@@ -126,67 +126,68 @@ struct removal { /* stack of registrations still to be removed */
 
 static void deregister_next(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    struct removal *rest = x->work;
+    struct removal *pending = x->work;
     struct buf message = {0};
 
-    if (rest->n == 0) {
+    if (pending->n == 0) {
         respond_true(x, kind, payload);
         return;
     }
     deregister_endpoint_encode(&message,
-                               &(struct deregister_endpoint){.name = rest->names[--rest->n]});
+                               &(struct deregister_endpoint){.name = pending->names[--pending->n]});
     exchange_call(x, WIRE_DEREGISTER_ENDPOINT, message, deregister_next);
 }
 
 /* Calls `visit` for each instance on an external node. */
 static void visit_node_instances(struct exchange *x, struct bytes node,
-                                 void (*visit)(struct exchange *x, const struct consul_group *g))
+                                 void (*visit)(struct exchange *x,
+                                               const struct consul_instance *inst))
 {
-    struct consul_group g;
+    struct consul_instance inst;
 
     for (const struct dir_service *s = directory_first(&x->hub->directory); s;
          s = directory_next(s)) {
         uint32_t at = 0;
 
-        while (consul_next_instance(s, &at, &g)) {
-            if (bytes_equal(consul_meta_of(&g, CONSUL_META_HOST), node))
-                visit(x, &g);
+        while (consul_next_instance(s, &at, &inst)) {
+            if (bytes_equal(consul_meta_of(&inst, CONSUL_META_HOST), node))
+                visit(x, &inst);
         }
     }
 }
 
 #define DEREGISTER_MAX 1024u /* per HTTP request; each costs one request to the peer */
 
-static void collect_registration(struct exchange *x, const struct consul_group *g)
+static void collect_registration(struct exchange *x, const struct consul_instance *inst)
 {
-    struct removal *e = x->work;
+    struct removal *pending = x->work;
 
-    if (ulid_equal(&g->ports->node, &x->hub->self) && e->n < DEREGISTER_MAX)
-        e->names[e->n++] = arena_bytes(&x->mem, g->ports->registration);
+    if (ulid_equal(&inst->endpoints->node, &x->hub->self) && pending->n < DEREGISTER_MAX)
+        pending->names[pending->n++] = arena_bytes(&x->mem, inst->endpoints->registration);
 }
 
-static void refuse_if_not_owned(struct exchange *x, const struct consul_group *g)
+static void refuse_if_not_owned(struct exchange *x, const struct consul_instance *inst)
 {
-    if (!ulid_equal(&g->ports->node, &x->hub->self) && x->response.status == 0)
+    if (!ulid_equal(&inst->endpoints->node, &x->hub->self) && x->response.status == 0)
         response_error(x, 400, "bad_request",
                        "it was registered with " BYTES_FMT
                        ", which owns it: send the request to that host",
-                       BYTES_ARG(g->ports->node_name));
+                       BYTES_ARG(inst->endpoints->node_name));
 }
 
 static void deregister_node(struct exchange *x, struct bytes node)
 {
-    struct removal *e = arena_alloc(&x->mem, sizeof(*e));
+    struct removal *pending = arena_alloc(&x->mem, sizeof(*pending));
 
-    e->names = arena_array(&x->mem, DEREGISTER_MAX + 1, sizeof(*e->names));
-    x->work = e;
+    pending->names = arena_array(&x->mem, DEREGISTER_MAX + 1, sizeof(*pending->names));
+    x->work = pending;
     visit_node_instances(x, node, refuse_if_not_owned);
     if (x->response.status)
         return;
     visit_node_instances(x, node, collect_registration);
     /* The node is removed first, so that the request fails early if another host owns it. */
     if (directory_external_host(&x->hub->directory, node))
-        e->names[e->n++] = full_name(x, node, bytes_str(""));
+        pending->names[pending->n++] = qualify_id(x, node, bytes_str(""));
     deregister_next(x, (enum wire_kind)0, (struct bytes){0});
 }
 
@@ -214,7 +215,7 @@ void consul_catalog_deregister(struct exchange *x)
         return;
     }
     struct deregister_endpoint request = {
-        .name = is_local_node(x, e.node) ? id : full_name(x, e.node, id)};
+        .name = is_local_node(x, e.node) ? id : qualify_id(x, e.node, id)};
 
     if (request.name.len > DEREGISTER_ENDPOINT_NAME_MAX) {
         response_error(x, 404, "not_found", "there is no service with this ID");

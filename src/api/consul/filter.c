@@ -25,7 +25,7 @@ struct filter {
 
 /* ---- tokens ---- */
 
-enum token_kind { TOKEN_END, TOKEN_WORD, TOKEN_QUOTED, TOKEN_SIGN, TOKEN_BAD };
+enum token_kind { TOKEN_END, TOKEN_WORD, TOKEN_QUOTED, TOKEN_OPERATOR, TOKEN_BAD };
 
 /* The text of a word includes its brackets. The text of a quoted string excludes the quotes. */
 struct token {
@@ -58,7 +58,7 @@ static bool is_word_char(uint8_t c)
 
 /* Returns the offset of the closing quote, or SIZE_MAX. A backslash escapes the next character, except between
  * backticks. */
-static size_t quote_end(const struct parser *p, size_t from)
+static size_t find_quote_end(const struct parser *p, size_t from)
 {
     uint8_t quote = p->text.data[from];
 
@@ -70,7 +70,7 @@ static size_t quote_end(const struct parser *p, size_t from)
     return SIZE_MAX;
 }
 
-static size_t word_end(const struct parser *p, size_t from)
+static size_t find_word_end(const struct parser *p, size_t from)
 {
     size_t at = from, before;
 
@@ -104,7 +104,7 @@ static struct bytes remove_escapes(struct parser *p, struct bytes in)
 
 static void read_quoted(struct parser *p)
 {
-    size_t from = p->at, end = quote_end(p, from);
+    size_t from = p->at, end = find_quote_end(p, from);
 
     p->token = (struct token){.kind = TOKEN_BAD};
     if (end == SIZE_MAX)
@@ -116,7 +116,7 @@ static void read_quoted(struct parser *p)
     p->at = end + 1;
 }
 
-static void read_sign(struct parser *p)
+static void read_operator(struct parser *p)
 {
     uint8_t c = p->text.data[p->at];
     size_t len = c == '=' || c == '!' ? 2 : 1;
@@ -125,7 +125,7 @@ static void read_sign(struct parser *p)
     if (!strchr("=!()", c) || p->at + len > p->text.len ||
         (len == 2 && p->text.data[p->at + 1] != '='))
         return;
-    p->token = (struct token){TOKEN_SIGN, slice_text(p, p->at, p->at + len)};
+    p->token = (struct token){TOKEN_OPERATOR, slice_text(p, p->at, p->at + len)};
     p->at += len;
 }
 
@@ -140,16 +140,16 @@ static void next_token(struct parser *p)
     } else if (p->text.data[from] == '"' || p->text.data[from] == '`') {
         read_quoted(p);
     } else if (is_word_char(p->text.data[from])) {
-        p->at = word_end(p, from);
+        p->at = find_word_end(p, from);
         p->token = (struct token){TOKEN_WORD, slice_text(p, from, p->at)};
     } else {
-        read_sign(p);
+        read_operator(p);
     }
 }
 
 static bool is_token(const struct parser *p, const char *text)
 {
-    bool unquoted = p->token.kind == TOKEN_WORD || p->token.kind == TOKEN_SIGN;
+    bool unquoted = p->token.kind == TOKEN_WORD || p->token.kind == TOKEN_OPERATOR;
 
     return unquoted && bytes_equal_str(p->token.text, text);
 }
@@ -356,28 +356,28 @@ static int parse_not(struct parser *p, const struct filter **ret)
 
 static int parse_and(struct parser *p, const struct filter **ret)
 {
-    const struct filter *more;
+    const struct filter *operand;
 
     if (parse_not(p, ret))
         return 1;
     while (accept_token(p, "and")) {
-        if (parse_not(p, &more))
+        if (parse_not(p, &operand))
             return 1;
-        *ret = new_filter(p, JOIN_AND, *ret, more);
+        *ret = new_filter(p, JOIN_AND, *ret, operand);
     }
     return 0;
 }
 
 static int parse_or(struct parser *p, const struct filter **ret)
 {
-    const struct filter *more;
+    const struct filter *operand;
 
     if (parse_and(p, ret))
         return 1;
     while (accept_token(p, "or")) {
-        if (parse_and(p, &more))
+        if (parse_and(p, &operand))
             return 1;
-        *ret = new_filter(p, JOIN_OR, *ret, more);
+        *ret = new_filter(p, JOIN_OR, *ret, operand);
     }
     return 0;
 }

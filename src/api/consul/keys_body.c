@@ -12,7 +12,7 @@
 static int parse_checks(struct consul_reader *r, json_t *session, const char *name,
                         struct session_row *ret)
 {
-    json_t *list = consul_value(session, name);
+    json_t *list = consul_get_field(session, name);
     size_t n = json_array_size(list);
 
     if (!list)
@@ -46,7 +46,7 @@ static int parse_session(struct consul_reader *r, json_t *session, struct bytes 
                          struct session_row *ret)
 {
     struct bytes requested_node = node;
-    json_t *services = consul_value(session, "ServiceChecks");
+    json_t *services = consul_get_field(session, "ServiceChecks");
 
     if (!json_is_object(session))
         return consul_refuse(r, "the body is not a JSON object");
@@ -125,7 +125,7 @@ static int parse_verb(struct consul_reader *r, json_t *kv, struct key_op *ret)
 
 static int parse_value(struct consul_reader *r, json_t *kv, struct key_op *ret)
 {
-    json_t *value = consul_value(kv, "Value");
+    json_t *value = consul_get_field(kv, "Value");
 
     if (!value)
         return 0;
@@ -140,7 +140,7 @@ static int parse_value(struct consul_reader *r, json_t *kv, struct key_op *ret)
 
 static int parse_op(struct consul_reader *r, json_t *op, struct key_op *ret)
 {
-    json_t *kv = consul_value(op, "KV");
+    json_t *kv = consul_get_field(op, "KV");
     struct bytes session = {0};
 
     if (!json_is_object(kv))

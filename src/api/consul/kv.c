@@ -16,14 +16,14 @@
 void consul_write_key(struct buf *out, const struct key_info *k, bool with_value)
 {
     json_open(out, '{');
-    json_unsigned_of(out, "LockIndex", k->locks);
-    json_text_of(out, "Key", k->key);
-    json_unsigned_of(out, "Flags", k->flags);
-    json_base64_of(out, "Value", with_value ? k->value : (struct bytes){0});
+    json_put_unsigned(out, "LockIndex", k->locks);
+    json_put_text(out, "Key", k->key);
+    json_put_unsigned(out, "Flags", k->flags);
+    json_put_base64(out, "Value", with_value ? k->value : (struct bytes){0});
     if (!ulid_is_zero(&k->session))
         consul_write_uuid(out, "Session", &k->session);
-    json_unsigned_of(out, "CreateIndex", k->created);
-    json_unsigned_of(out, "ModifyIndex", k->index);
+    json_put_unsigned(out, "CreateIndex", k->created);
+    json_put_unsigned(out, "ModifyIndex", k->index);
     json_close(out, '}');
 }
 
@@ -42,16 +42,16 @@ static void respond_raw(struct exchange *x, const struct key_info *k)
 
 static void get_one(struct exchange *x)
 {
-    struct key_cache *s = &x->hub->key_cache;
+    struct key_cache *cache = &x->hub->key_cache;
     struct bytes name = x->match.args[0];
 
-    if (!http_auth_require(x, ACCESS_RIGHT_READ, authority_one(OBJECT_KIND_KEY, name)) ||
-        exchange_blocks(x, key_cache_key_resource(s, name)))
+    if (!http_auth_require(x, ACCESS_RIGHT_READ, authority_object(OBJECT_KIND_KEY, name)) ||
+        exchange_await_change(x, key_cache_key_resource(cache, name)))
         return;
-    const struct key_info *k = key_cache_find(s, name);
+    const struct key_info *k = key_cache_find(cache, name);
 
     if (!k) {
-        respond_no_key(x, key_cache_key_resource(s, name));
+        respond_no_key(x, key_cache_key_resource(cache, name));
     } else if (target_flag(&x->target, "raw")) {
         respond_raw(x, k);
     } else {
@@ -74,14 +74,15 @@ static const struct key_info *skip_hidden_keys(struct exchange *x, const struct 
 
 static void get_tree(struct exchange *x)
 {
-    struct key_cache *s = &x->hub->key_cache;
+    struct key_cache *cache = &x->hub->key_cache;
     struct bytes prefix = x->match.args[0];
     struct resource *resource =
-        key_cache_view_resource(s, KEY_CACHE_TREE, prefix, (struct bytes){0});
+        key_cache_view_resource(cache, KEY_CACHE_TREE, prefix, (struct bytes){0});
 
-    if (exchange_blocks(x, resource))
+    if (exchange_await_change(x, resource))
         return;
-    const struct key_info *k = skip_hidden_keys(x, key_cache_first(s, prefix), ACCESS_RIGHT_READ);
+    const struct key_info *k =
+        skip_hidden_keys(x, key_cache_first(cache, prefix), ACCESS_RIGHT_READ);
 
     if (!k) {
         respond_no_key(x, resource);
@@ -90,20 +91,21 @@ static void get_tree(struct exchange *x)
     struct buf *out = response_json(x);
 
     json_open(out, '[');
-    for (; k; k = skip_hidden_keys(x, key_cache_next(s, k, prefix), ACCESS_RIGHT_READ))
+    for (; k; k = skip_hidden_keys(x, key_cache_next(cache, k, prefix), ACCESS_RIGHT_READ))
         consul_write_key(out, k, /* with_value= */ true);
     json_close(out, ']');
 }
 
 static void get_names(struct exchange *x)
 {
-    struct key_cache *s = &x->hub->key_cache;
+    struct key_cache *cache = &x->hub->key_cache;
     struct bytes prefix = x->match.args[0], separator = target_get(&x->target, "separator");
-    struct resource *resource = key_cache_view_resource(s, KEY_CACHE_NAMES, prefix, separator);
+    struct resource *resource = key_cache_view_resource(cache, KEY_CACHE_NAMES, prefix, separator);
 
-    if (exchange_blocks(x, resource))
+    if (exchange_await_change(x, resource))
         return;
-    const struct key_info *k = skip_hidden_keys(x, key_cache_first(s, prefix), ACCESS_RIGHT_SEE);
+    const struct key_info *k =
+        skip_hidden_keys(x, key_cache_first(cache, prefix), ACCESS_RIGHT_SEE);
     struct bytes last = {0};
 
     if (!k) {
@@ -113,8 +115,8 @@ static void get_names(struct exchange *x)
     struct buf *out = response_json(x);
 
     json_open(out, '[');
-    for (; k; k = skip_hidden_keys(x, key_cache_next(s, k, prefix), ACCESS_RIGHT_SEE)) {
-        struct bytes name = key_cache_fold(k->key, prefix, separator);
+    for (; k; k = skip_hidden_keys(x, key_cache_next(cache, k, prefix), ACCESS_RIGHT_SEE)) {
+        struct bytes name = key_cache_truncate_name(k->key, prefix, separator);
 
         if (!bytes_equal(name, last))
             json_text(out, name);
@@ -141,7 +143,7 @@ static void respond_with_keys(struct exchange *x, const struct key_info *keys, u
 
     json_open(out, '[');
     for (uint32_t i = 0; i < n; i++) {
-        struct bytes name = key_cache_fold(keys[i].key, prefix, separator);
+        struct bytes name = key_cache_truncate_name(keys[i].key, prefix, separator);
 
         if (!names)
             consul_write_key(out, &keys[i], /* with_value= */ true);
@@ -182,20 +184,20 @@ static void on_keys_read(struct exchange *x, enum wire_kind kind, struct bytes p
  * a client that blocks on it misses nothing. */
 static void get_consistent(struct exchange *x)
 {
-    struct key_cache *s = &x->hub->key_cache;
+    struct key_cache *cache = &x->hub->key_cache;
     struct bytes name = x->match.args[0], separator = target_get(&x->target, "separator");
     struct key_op op = {.kind = KEY_OP_KIND_GET_TREE, .key = name};
     struct resource *resource;
 
     if (target_has(&x->target, "keys")) {
-        resource = key_cache_view_resource(s, KEY_CACHE_NAMES, name, separator);
+        resource = key_cache_view_resource(cache, KEY_CACHE_NAMES, name, separator);
     } else if (target_has(&x->target, "recurse")) {
-        resource = key_cache_view_resource(s, KEY_CACHE_TREE, name, (struct bytes){0});
+        resource = key_cache_view_resource(cache, KEY_CACHE_TREE, name, (struct bytes){0});
     } else {
         op.kind = KEY_OP_KIND_GET_OR_EMPTY;
-        resource = key_cache_key_resource(s, name);
+        resource = key_cache_key_resource(cache, name);
     }
-    if (!exchange_blocks(x, resource))
+    if (!exchange_await_change(x, resource))
         consul_keys_send(x, &op, 1, on_keys_read);
 }
 
@@ -223,7 +225,7 @@ void consul_kv_get(struct exchange *x)
         get_remote(x, cluster, many);
         return;
     }
-    if (consul_check_keys(x))
+    if (consul_validate_kv_request(x))
         return;
     if (x->match.args[0].len == 0 && !many)
         response_error(x, 400, "bad_request", "Missing key name");
@@ -251,7 +253,7 @@ static void on_keys_changed(struct exchange *x, enum wire_kind kind, struct byte
     }
     buf_str(response_json(x), reply.done ? "true" : "false");
     /* Respond once the key cache has update number `told`, which contains this change. */
-    exchange_catch_up(x, reply.told);
+    exchange_await_key_cache(x, reply.told);
 }
 
 /* Returns 0, or 1 after setting an error response. */
@@ -315,7 +317,7 @@ void consul_kv_put(struct exchange *x)
     struct key_op op = {
         .kind = KEY_OP_KIND_SET, .key = x->match.args[0], .value = buf_bytes(&x->body)};
 
-    if (refuse_remote_write(x) || consul_check_keys(x) || read_put(x, &op))
+    if (refuse_remote_write(x) || consul_validate_kv_request(x) || read_put(x, &op))
         return;
     if (op.value.len > KEY_OP_VALUE_MAX)
         response_error(x, 413, "too_large", "a value is limited to %u KiB",
@@ -328,7 +330,7 @@ void consul_kv_delete(struct exchange *x)
 {
     struct key_op op = {.kind = KEY_OP_KIND_DELETE, .key = x->match.args[0]};
 
-    if (refuse_remote_write(x) || consul_check_keys(x) ||
+    if (refuse_remote_write(x) || consul_validate_kv_request(x) ||
         read_index(x, &op, KEY_OP_KIND_DELETE_CAS))
         return;
     if (!op.key.len && !target_has(&x->target, "recurse")) {

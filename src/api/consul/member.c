@@ -12,11 +12,11 @@ static void respond_empty(struct exchange *x, enum wire_kind kind, struct bytes 
 
 struct join_wait {
     uint32_t alive; /* live members before the request */
-    kith_time until_us;
+    kith_time deadline_us;
 };
 
 /* `addr` is HOST, HOST:PORT or [HOST]:PORT. */
-static bool names_member(struct bytes addr, const struct lookup_member *m)
+static bool is_address_of(struct bytes addr, const struct lookup_member *m)
 {
     size_t from = addr.len && addr.data[0] == '[', end = from + m->host.len;
 
@@ -38,7 +38,7 @@ static uint32_t count_alive(const struct exchange *x, bool *ret_has_address)
         if (m->info.state != MEMBER_STATE_ALIVE)
             continue;
         n++;
-        *ret_has_address = *ret_has_address || names_member(addr, &m->info);
+        *ret_has_address = *ret_has_address || is_address_of(addr, &m->info);
     }
     return n;
 }
@@ -51,10 +51,10 @@ static void await_member(struct exchange *x)
     bool has_address;
 
     response_text(x, "text/plain; charset=utf-8", "");
-    if (count_alive(x, &has_address) > j->alive || has_address || x->hub->now_us >= j->until_us)
+    if (count_alive(x, &has_address) > j->alive || has_address || x->hub->now_us >= j->deadline_us)
         return;
     x->state = EXCHANGE_PARKED;
-    x->until_us = j->until_us;
+    x->deadline_us = j->deadline_us;
     directory_watch(&x->hub->directory.nodes, &x->watcher);
 }
 

@@ -30,10 +30,10 @@ static void write_object(struct buf *out, const json_t *event)
     buf_printf(&text, BYTES_FMT " " BYTES_FMT, BYTES_ARG(event_field(event, "subject")),
                BYTES_ARG(event_field(event, "text")));
     json_open(&object, '{');
-    json_string_of(&object, "@level", "info");
-    json_text_of(&object, "@message", buf_bytes(&text));
-    json_text_of(&object, "@module", event_field(event, "what"));
-    json_text_of(&object, "@timestamp", event_field(event, "at"));
+    json_put_string(&object, "@level", "info");
+    json_put_text(&object, "@message", buf_bytes(&text));
+    json_put_text(&object, "@module", event_field(event, "what"));
+    json_put_text(&object, "@timestamp", event_field(event, "at"));
     json_close(&object, '}');
     buf_append(out, object.data, object.len);
     buf_deinit(&object);
@@ -62,7 +62,7 @@ void consul_agent_monitor(struct exchange *x)
     for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++) {
         if (!bytes_equal_str(level, levels[i]))
             continue;
-        x->stream = http_stream_of_events(x->hub);
+        x->stream = http_stream_new_events(x->hub);
         x->format = format_event;
         x->state = EXCHANGE_STREAMING;
         return;

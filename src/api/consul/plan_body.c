@@ -23,7 +23,7 @@ static int parse_target(struct consul_reader *r, json_t *check, struct check_pla
                  {"AliasService", RUN_KIND_ALIAS}};
 
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-        json_t *value = consul_value(check, kinds[i].name);
+        json_t *value = consul_get_field(check, kinds[i].name);
 
         if (!is_given(value))
             continue;
@@ -39,7 +39,7 @@ static int parse_target(struct consul_reader *r, json_t *check, struct check_pla
 
 static int parse_alias(struct consul_reader *r, json_t *check, struct check_plan *plan)
 {
-    json_t *node = consul_value(check, "AliasNode");
+    json_t *node = consul_get_field(check, "AliasNode");
 
     if (!is_given(node))
         return 0;
@@ -68,11 +68,11 @@ static int parse_argv(struct consul_reader *r, json_t *list, struct check_plan *
 /* "Script" is a shell command line. */
 static int parse_script(struct consul_reader *r, json_t *check, struct check_plan *plan)
 {
-    json_t *args = consul_value(check, "Args"), *script = consul_value(check, "Script");
+    json_t *args = consul_get_field(check, "Args"), *script = consul_get_field(check, "Script");
     struct bytes *line;
 
     if (!is_given(args))
-        args = consul_value(check, "ScriptArgs");
+        args = consul_get_field(check, "ScriptArgs");
     if (!is_given(args) && !is_given(script))
         return 0;
     if (plan->kind)
@@ -130,7 +130,7 @@ static int parse_headers(struct consul_reader *r, json_t *object, struct check_p
 
 static int parse_bool(struct consul_reader *r, json_t *check, const char *name, bool *ret)
 {
-    json_t *value = consul_value(check, name);
+    json_t *value = consul_get_field(check, name);
 
     if (value && !json_is_boolean(value))
         return consul_refuse(r, "TLSSkipVerify and GRPCUseTLS must be true or false");
@@ -150,7 +150,7 @@ static int parse_count(struct consul_reader *r, json_t *check, const char *name,
 
 static int parse_http_options(struct consul_reader *r, json_t *check, struct check_plan *plan)
 {
-    json_t *header = consul_value(check, "Header");
+    json_t *header = consul_get_field(check, "Header");
 
     if (header && parse_headers(r, header, plan))
         return 1;
@@ -184,7 +184,7 @@ static int refuse_unsupported(struct consul_reader *r, json_t *check)
     static const char *const others[] = {"UDP", "DockerContainerID", "H2PING", "OSService"};
 
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
-        if (is_given(consul_value(check, others[i])))
+        if (is_given(consul_get_field(check, others[i])))
             return consul_refuse(r, "checks must be HTTP, TCP, GRPC, Args, AliasService or TTL; "
                                     "UDP, H2PING, Docker and OSService are not supported");
     }

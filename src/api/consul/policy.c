@@ -173,16 +173,16 @@ static void fail_rule(struct scope *s, const char *message, const char *name)
 }
 
 /* Calls `read` for each member of an object, or of each object in a list. */
-static void each_member(struct scope *s, const char *block_name, json_t *value,
-                        member_reader *read, /* NOLINT(misc-no-recursion): bounded */
-                        unsigned depth)
+static void visit_members(struct scope *s, const char *block_name, json_t *value,
+                          member_reader *read, /* NOLINT(misc-no-recursion): bounded */
+                          unsigned depth)
 {
     const char *name;
     json_t *member;
     size_t i;
 
     if (json_is_array(value) && depth < DEPTH_MAX) {
-        json_array_foreach(value, i, member) each_member(s, block_name, member, read, depth + 1);
+        json_array_foreach(value, i, member) visit_members(s, block_name, member, read, depth + 1);
     } else if (json_is_object(value)) {
         json_object_foreach(value, name, member) read(s, name, member);
     } else {
@@ -226,7 +226,7 @@ static void read_label(struct scope *s, const char *label, json_t *value)
     s->policies_n = 0;
     if (s->object.name.len > ACCESS_OBJECT_NAME_MAX)
         fail_rule(s, "a name is limited to 256 bytes", s->resource->name);
-    each_member(s, s->resource->name, value, read_attribute, 0);
+    visit_members(s, s->resource->name, value, read_attribute, 0);
     if (!s->policies_n)
         fail_rule(s, "the rule has no policy", s->resource->name);
 }
@@ -242,7 +242,7 @@ static void read_resource(struct scope *s, const char *name, json_t *value)
             continue;
         s->object = (struct access_object){.kind = r->kind, .prefix = name[len] || !r->labels};
         if (r->labels)
-            each_member(s, name, value, read_label, 0);
+            visit_members(s, name, value, read_label, 0);
         else
             add_rule(s, value);
         return;
@@ -267,7 +267,7 @@ const char *policy_read(struct role_row *ret, struct bytes text, struct arena *m
     else if (!(all = json_loadb(from, text.len, JSON_REJECT_DUPLICATES, &error)))
         r.why = arena_printf(mem, "line %d: %s", error.line, error.text);
     if (!r.why)
-        each_member(&(struct scope){.reader = &r}, "the policy", all, read_resource, 0);
+        visit_members(&(struct scope){.reader = &r}, "the policy", all, read_resource, 0);
     json_decref(all);
     return r.why;
 }

@@ -20,7 +20,7 @@ static void write_ttl(struct buf *out, const struct prepared_query *q)
     if (q->ttl_ms)
         consul_write_duration(out, "TTL", q->ttl_ms);
     else
-        json_string_of(out, "TTL", "");
+        json_put_string(out, "TTL", "");
     json_close(out, '}');
 }
 
@@ -28,13 +28,13 @@ static void write_failover(struct buf *out, const struct prepared_query *q)
 {
     json_name(out, "Failover");
     json_open(out, '{');
-    json_unsigned_of(out, "NearestN", q->nearest_n);
-    json_texts_of(out, "Datacenters", q->datacenters, q->datacenters_n);
+    json_put_unsigned(out, "NearestN", q->nearest_n);
+    json_put_texts(out, "Datacenters", q->datacenters, q->datacenters_n);
     json_name(out, "Targets");
     json_open(out, '[');
     for (uint32_t i = 0; i < q->failover_n; i++) {
         json_open(out, '{');
-        json_text_of(out, "Service", q->failover[i]);
+        json_put_text(out, "Service", q->failover[i]);
         json_close(out, '}');
     }
     json_close(out, ']');
@@ -45,11 +45,11 @@ static void write_service(struct buf *out, const struct prepared_query *q)
 {
     json_name(out, "Service");
     json_open(out, '{');
-    json_text_of(out, "Service", q->service);
+    json_put_text(out, "Service", q->service);
     write_failover(out, q);
-    json_bool_of(out, "OnlyPassing", q->only_passing);
-    json_string_of(out, "Near", q->near ? "_agent" : "");
-    json_texts_of(out, "Tags", q->tags, q->tags_n);
+    json_put_bool(out, "OnlyPassing", q->only_passing);
+    json_put_string(out, "Near", q->near ? "_agent" : "");
+    json_put_texts(out, "Tags", q->tags, q->tags_n);
     show_pairs(out, "NodeMeta", q->node_meta, q->node_meta_n);
     show_pairs(out, "ServiceMeta", q->service_meta, q->service_meta_n);
     json_close(out, '}');
@@ -59,14 +59,14 @@ static void write_query(struct buf *out, const struct prepared_query *q)
 {
     json_open(out, '{');
     consul_write_uuid(out, "ID", &q->id);
-    json_text_of(out, "Name", q->name);
-    json_string_of(out, "Session", "");
-    json_string_of(out, "Token", "");
+    json_put_text(out, "Name", q->name);
+    json_put_string(out, "Session", "");
+    json_put_string(out, "Token", "");
     json_name(out, "Template");
     json_open(out, '{');
-    json_string_of(out, "Type", q->template ? "name_prefix_match" : "");
-    json_text_of(out, "Regexp", q->regexp);
-    json_bool_of(out, "RemoveEmptyTags", q->remove_empty);
+    json_put_string(out, "Type", q->template ? "name_prefix_match" : "");
+    json_put_text(out, "Regexp", q->regexp);
+    json_put_bool(out, "RemoveEmptyTags", q->remove_empty);
     json_close(out, '}');
     write_service(out, q);
     write_ttl(out, q);
@@ -116,14 +116,14 @@ static void on_query_list(struct exchange *x, enum wire_kind kind, struct bytes 
 
 void consul_query_list(struct exchange *x)
 {
-    if (!consul_check_scope(x))
+    if (!consul_validate_scope(x))
         request_queries(x, &(struct get_queries){0}, on_query_list);
 }
 
 /* Returns 0, or 1 after setting an error response. */
 static int read_id(struct exchange *x, struct ulid *ret)
 {
-    if (consul_check_scope(x))
+    if (consul_validate_scope(x))
         return 1;
     if (consul_read_uuid(x->match.args[0], ret) == 0 && !ulid_is_zero(ret))
         return 0;
@@ -179,7 +179,7 @@ static void on_query_changed(struct exchange *x, enum wire_kind kind, struct byt
 
 void consul_query_create(struct exchange *x)
 {
-    if (!consul_check_scope(x))
+    if (!consul_validate_scope(x))
         store_query(x, &(struct ulid){0}, on_query_created);
 }
 
@@ -233,7 +233,7 @@ static void request_named_query(struct exchange *x, exchange_reply_fn *on_reply)
 {
     struct get_queries request = {0};
 
-    if (consul_check_query(x))
+    if (consul_validate_query(x))
         return;
     if (consul_read_uuid(x->match.args[0], &request.id) != 0)
         request.name = x->match.args[0];
@@ -243,33 +243,33 @@ static void request_named_query(struct exchange *x, exchange_reply_fn *on_reply)
         request_queries(x, &request, on_reply);
 }
 
-static void shuffle_instances(struct consul_group *groups, uint32_t n)
+static void shuffle_instances(struct consul_instance *instances, uint32_t n)
 {
     for (uint32_t i = n; i > 1; i--) {
         uint32_t other = arc4random_uniform(i);
-        struct consul_group last = groups[i - 1];
+        struct consul_instance last = instances[i - 1];
 
-        groups[i - 1] = groups[other];
-        groups[other] = last;
+        instances[i - 1] = instances[other];
+        instances[other] = last;
     }
 }
 
 /* Collects the service's instances that match the query, in the exchange's arena. Returns their count. */
 static uint32_t find_instances(struct exchange *x, const struct prepared_query *q,
-                               struct bytes service, struct consul_group **ret)
+                               struct bytes service, struct consul_instance **ret)
 {
-    const struct dir_service *s = directory_service(&x->hub->directory, service);
-    struct consul_group g;
+    const struct dir_service *s = directory_read_service(&x->hub->directory, service);
+    struct consul_instance inst;
     uint32_t n = 0, at = 0;
 
     if (!s)
         return 0;
     *ret = arena_array(&x->mem, s->info.endpoints_n, sizeof(**ret));
-    while (consul_next_instance(s, &at, &g)) {
-        struct lookup_member node = consul_node_of(x->hub, &g);
+    while (consul_next_instance(s, &at, &inst)) {
+        struct lookup_member node = consul_node_of(x->hub, &inst);
 
-        if (query_selects(q, &s->info, g.ports, &node))
-            (*ret)[n++] = g;
+        if (query_selects(q, &s->info, inst.endpoints, &node))
+            (*ret)[n++] = inst;
     }
     return n;
 }
@@ -277,38 +277,38 @@ static uint32_t find_instances(struct exchange *x, const struct prepared_query *
 static void execute_query(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct prepared_query q;
-    struct consul_group *groups = NULL;
+    struct consul_instance *instances = NULL;
     uint32_t failovers = 0;
     uint64_t limit = 0;
 
     if (resolve_query(x, kind, payload, &q))
         return;
     struct bytes service = q.service;
-    uint32_t n = find_instances(x, &q, service, &groups);
+    uint32_t n = find_instances(x, &q, service, &instances);
 
     while (n == 0 && failovers < q.failover_n) {
         service = q.failover[failovers++];
-        n = find_instances(x, &q, service, &groups);
+        n = find_instances(x, &q, service, &instances);
     }
     if (q.near || target_has(&x->target, "near"))
-        consul_sort_near(groups, n);
+        consul_sort_by_distance(instances, n);
     else
-        shuffle_instances(groups, n);
+        shuffle_instances(instances, n);
     if (target_number(&x->target, "limit", &limit) == 0 && limit && limit < n)
         n = (uint32_t)limit;
     struct buf *out = response_json(x);
 
     add_index(x);
     json_open(out, '{');
-    json_text_of(out, "Service", service);
+    json_put_text(out, "Service", service);
     json_name(out, "Nodes");
     json_open(out, '[');
     for (uint32_t i = 0; i < n; i++)
-        consul_write_health_entry(out, x, &groups[i], /* filter= */ NULL);
+        consul_write_health_entry(out, x, &instances[i], /* filter= */ NULL);
     json_close(out, ']');
     write_ttl(out, &q);
-    json_string_of(out, "Datacenter", x->hub->datacenter);
-    json_unsigned_of(out, "Failovers", failovers);
+    json_put_string(out, "Datacenter", x->hub->datacenter);
+    json_put_unsigned(out, "Failovers", failovers);
     json_close(out, '}');
 }
 

@@ -15,7 +15,7 @@ static bool is_given(const json_t *value)
 static int parse_strings(struct consul_reader *r, json_t *object, const char *name, size_t max,
                          const struct bytes **ret, uint32_t *ret_n)
 {
-    json_t *list = consul_value(object, name);
+    json_t *list = consul_get_field(object, name);
     size_t n = json_array_size(list);
 
     if (!list)
@@ -36,7 +36,7 @@ static int parse_strings(struct consul_reader *r, json_t *object, const char *na
 static int parse_pairs(struct consul_reader *r, json_t *object, const char *name,
                        const struct pair **ret, uint32_t *ret_n)
 {
-    json_t *from = consul_value(object, name), *value;
+    json_t *from = consul_get_field(object, name), *value;
     const char *key;
 
     if (!from)
@@ -63,7 +63,7 @@ static int parse_pairs(struct consul_reader *r, json_t *object, const char *name
  * over to other datacenters. */
 static int parse_targets(struct consul_reader *r, json_t *failover, struct prepared_query *ret)
 {
-    json_t *list = consul_value(failover, "Targets");
+    json_t *list = consul_get_field(failover, "Targets");
     size_t n = json_array_size(list);
     struct bytes *services = arena_array(r->mem, n, sizeof(*services));
 
@@ -72,7 +72,7 @@ static int parse_targets(struct consul_reader *r, json_t *failover, struct prepa
     for (size_t i = 0; i < n; i++) {
         json_t *target = json_array_get(list, i);
 
-        if (!consul_value(target, "Service"))
+        if (!consul_get_field(target, "Service"))
             return consul_refuse(r, "a Target of Failover must name a Service");
         if (consul_read_member(r, target, "Service", PREPARED_QUERY_FAILOVER_MAX, &services[i]))
             return 1;
@@ -84,7 +84,7 @@ static int parse_targets(struct consul_reader *r, json_t *failover, struct prepa
 
 static int parse_failover(struct consul_reader *r, json_t *service, struct prepared_query *ret)
 {
-    json_t *failover = consul_value(service, "Failover");
+    json_t *failover = consul_get_field(service, "Failover");
     uint64_t nearest = 0;
 
     if (!failover)
@@ -112,14 +112,14 @@ static int parse_near(struct consul_reader *r, json_t *service, struct prepared_
 
 static int parse_service(struct consul_reader *r, json_t *query, struct prepared_query *ret)
 {
-    json_t *service = consul_value(query, "Service");
+    json_t *service = consul_get_field(query, "Service");
 
     if (!json_is_object(service))
         return consul_refuse(r, "a query needs a Service: {\"Service\": \"NAME\"}");
-    if (is_given(consul_value(service, "Connect")) ||
-        is_given(consul_value(service, "IgnoreCheckIDs")))
+    if (is_given(consul_get_field(service, "Connect")) ||
+        is_given(consul_get_field(service, "IgnoreCheckIDs")))
         return consul_refuse(r, "Connect and IgnoreCheckIDs are not supported in queries");
-    ret->only_passing = json_is_true(consul_value(service, "OnlyPassing"));
+    ret->only_passing = json_is_true(consul_get_field(service, "OnlyPassing"));
     if (consul_read_member(r, service, "Service", PREPARED_QUERY_SERVICE_MAX, &ret->service) ||
         parse_strings(r, service, "Tags", PREPARED_QUERY_TAGS_MAX, &ret->tags, &ret->tags_n) ||
         parse_pairs(r, service, "NodeMeta", &ret->node_meta, &ret->node_meta_n) ||
@@ -131,7 +131,7 @@ static int parse_service(struct consul_reader *r, json_t *query, struct prepared
 
 static int parse_template(struct consul_reader *r, json_t *query, struct prepared_query *ret)
 {
-    json_t *template = consul_value(query, "Template");
+    json_t *template = consul_get_field(query, "Template");
     struct bytes type = {0};
 
     if (!template)
@@ -142,15 +142,15 @@ static int parse_template(struct consul_reader *r, json_t *query, struct prepare
     if (type.len && !bytes_equal_str(type, "name_prefix_match"))
         return consul_refuse(r, "the Type of a Template must be name_prefix_match");
     ret->template = type.len > 0;
-    ret->remove_empty = json_is_true(consul_value(template, "RemoveEmptyTags"));
+    ret->remove_empty = json_is_true(consul_get_field(template, "RemoveEmptyTags"));
     return 0;
 }
 
 static int parse_query(struct consul_reader *r, json_t *query, struct prepared_query *ret)
 {
-    json_t *dns = consul_value(query, "DNS");
+    json_t *dns = consul_get_field(query, "DNS");
 
-    if (is_given(consul_value(query, "Session")))
+    if (is_given(consul_get_field(query, "Session")))
         return consul_refuse(r, "a query stays until it is deleted: Session is not supported");
     if (consul_read_member(r, query, "Name", PREPARED_QUERY_NAME_MAX, &ret->name) ||
         parse_service(r, query, ret) || parse_template(r, query, ret) ||

@@ -52,7 +52,7 @@ static void write_tag(struct buf *out, const struct lookup_member *m, const char
                       struct bytes value)
 {
     if (!has_tag(m, name))
-        json_text_of(out, name, value);
+        json_put_text(out, name, value);
 }
 
 /* Writes the member's tags, plus those that `consul members` displays. Every member is shown as a server. */
@@ -78,19 +78,19 @@ static void write_member(struct buf *out, const struct hub *hub, const struct lo
 {
     static const struct { /* Consul's gossip protocol versions */
         const char *name;
-        uint64_t is;
+        uint64_t version;
     } protocol[] = {{"ProtocolMin", 1}, {"ProtocolMax", 5}, {"ProtocolCur", 2},
                     {"DelegateMin", 2}, {"DelegateMax", 5}, {"DelegateCur", 4}};
 
     json_open(out, '{');
-    json_text_of(out, "Name", m->name);
-    json_text_of(out, "Addr", m->host);
-    json_unsigned_of(out, "Port", local_http_port(hub));
+    json_put_text(out, "Name", m->name);
+    json_put_text(out, "Addr", m->host);
+    json_put_unsigned(out, "Port", local_http_port(hub));
     write_tags(out, hub, m);
     json_name(out, "Status");
     json_number(out, serf_status(m));
     for (size_t i = 0; i < sizeof(protocol) / sizeof(protocol[0]); i++)
-        json_unsigned_of(out, protocol[i].name, protocol[i].is);
+        json_put_unsigned(out, protocol[i].name, protocol[i].version);
     json_close(out, '}');
 }
 
@@ -98,7 +98,7 @@ void consul_agent_members(struct exchange *x)
 {
     struct directory *d = &x->hub->directory;
 
-    if (consul_check_query(x) || exchange_blocks(x, &d->nodes))
+    if (consul_validate_query(x) || exchange_await_change(x, &d->nodes))
         return;
     struct buf *out = response_json(x);
 
@@ -116,19 +116,19 @@ static void write_config(struct buf *out, const struct hub *hub)
 {
     json_name(out, "Config");
     json_open(out, '{');
-    json_string_of(out, "Datacenter", hub->datacenter);
-    json_string_of(out, "PrimaryDatacenter", hub->datacenter);
-    json_string_of(out, "NodeName", hub->name);
+    json_put_string(out, "Datacenter", hub->datacenter);
+    json_put_string(out, "PrimaryDatacenter", hub->datacenter);
+    json_put_string(out, "NodeName", hub->name);
     consul_write_uuid(out, "NodeID", &hub->self);
-    json_bool_of(out, "Server", true);
-    json_string_of(out, "Revision", "");
-    json_string_of(out, "Version", hub->version);
+    json_put_bool(out, "Server", true);
+    json_put_string(out, "Revision", "");
+    json_put_string(out, "Version", hub->version);
     json_close(out, '}');
 }
 
 static void write_count(struct buf *out, struct exchange *x, const char *name, unsigned count)
 {
-    json_string_of(out, name, arena_printf(&x->mem, "%u", count));
+    json_put_string(out, name, arena_printf(&x->mem, "%u", count));
 }
 
 /* The data for `consul info`. All values are strings. */
@@ -148,17 +148,17 @@ static void write_stats(struct buf *out, struct exchange *x)
     json_open(out, '{');
     json_name(out, "build");
     json_open(out, '{');
-    json_string_of(out, "version", x->hub->version);
+    json_put_string(out, "version", x->hub->version);
     json_close(out, '}');
     json_name(out, "consul");
     json_open(out, '{');
-    json_string_of(out, "known_datacenters", "1");
-    json_string_of(out, "server", "true");
+    json_put_string(out, "known_datacenters", "1");
+    json_put_string(out, "server", "true");
     json_close(out, '}');
     json_name(out, "runtime");
     json_open(out, '{');
-    json_string_of(out, "arch", u.machine);
-    json_string_of(out, "os", "linux");
+    json_put_string(out, "arch", u.machine);
+    json_put_string(out, "os", "linux");
     json_close(out, '}');
     json_name(out, "serf_lan");
     json_open(out, '{');
@@ -174,7 +174,7 @@ void consul_agent_self(struct exchange *x)
     const struct hub *hub = x->hub;
     const struct dir_member *me = directory_member(&hub->directory, &hub->self);
 
-    if (consul_check_query(x))
+    if (consul_validate_query(x))
         return;
     struct buf *out = response_json(x);
 
@@ -194,10 +194,10 @@ void consul_agent_version(struct exchange *x)
     struct buf *out = response_json(x);
 
     json_open(out, '{');
-    json_string_of(out, "SHA", "");
-    json_string_of(out, "BuildDate", "");
-    json_string_of(out, "HumanVersion", x->hub->version);
-    json_string_of(out, "FIPS", "");
+    json_put_string(out, "SHA", "");
+    json_put_string(out, "BuildDate", "");
+    json_put_string(out, "HumanVersion", x->hub->version);
+    json_put_string(out, "FIPS", "");
     json_close(out, '}');
 }
 

@@ -11,85 +11,86 @@
 
 /* ---- reads ---- */
 
-static void write_session(struct buf *out, struct exchange *x, const struct told_session *t)
+static void write_session(struct buf *out, struct exchange *x, const struct told_session *entry)
 {
-    const struct dir_member *m = directory_member(&x->hub->directory, &t->node);
+    const struct dir_member *m = directory_member(&x->hub->directory, &entry->node);
     struct bytes health = bytes_str("serfHealth");
 
     if (!http_auth_is_visible(x, ACCESS_RIGHT_SEE, OBJECT_KIND_SESSION,
                               m ? m->info.name : (struct bytes){0}))
         return;
     json_open(out, '{');
-    consul_write_uuid(out, "ID", &t->id);
-    json_text_of(out, "Name", t->session.name);
-    json_text_of(out, "Node", m ? m->info.name : (struct bytes){0});
+    consul_write_uuid(out, "ID", &entry->id);
+    json_put_text(out, "Name", entry->session.name);
+    json_put_text(out, "Node", m ? m->info.name : (struct bytes){0});
     /* Consul reports this field in nanoseconds. */
-    json_unsigned_of(out, "LockDelay", (uint64_t)t->session.delay_ms * 1000000u);
-    json_string_of(out, "Behavior", t->session.deletes ? "delete" : "release");
-    if (t->session.ttl_ms)
-        consul_write_duration(out, "TTL", t->session.ttl_ms);
+    json_put_unsigned(out, "LockDelay", (uint64_t)entry->session.delay_ms * 1000000u);
+    json_put_string(out, "Behavior", entry->session.deletes ? "delete" : "release");
+    if (entry->session.ttl_ms)
+        consul_write_duration(out, "TTL", entry->session.ttl_ms);
     else
-        json_string_of(out, "TTL", "");
-    json_texts_of(out, "NodeChecks", &health, !t->session.unwatched);
-    json_texts_of(out, "Checks", &health, !t->session.unwatched);
-    json_texts_of(out, "ServiceChecks", NULL, 0);
-    consul_write_indexes(out, t->session.opened);
+        json_put_string(out, "TTL", "");
+    json_put_texts(out, "NodeChecks", &health, !entry->session.unwatched);
+    json_put_texts(out, "Checks", &health, !entry->session.unwatched);
+    json_put_texts(out, "ServiceChecks", NULL, 0);
+    consul_write_indexes(out, entry->session.opened);
     json_close(out, '}');
 }
 
 void consul_session_list(struct exchange *x)
 {
-    struct key_cache *s = &x->hub->key_cache;
+    struct key_cache *cache = &x->hub->key_cache;
 
-    if (consul_check_keys(x) || exchange_blocks(x, &s->all_sessions))
+    if (consul_validate_kv_request(x) || exchange_await_change(x, &cache->all_sessions))
         return;
     struct buf *out = response_json(x);
 
     json_open(out, '[');
-    for (const struct told_session *t = key_cache_first_session(s); t;
-         t = key_cache_next_session(s, t))
-        write_session(out, x, t);
+    for (const struct told_session *entry = key_cache_first_session(cache); entry;
+         entry = key_cache_next_session(cache, entry))
+        write_session(out, x, entry);
     json_close(out, ']');
 }
 
 void consul_session_info(struct exchange *x)
 {
-    struct key_cache *s = &x->hub->key_cache;
+    struct key_cache *cache = &x->hub->key_cache;
     struct ulid id;
 
-    if (consul_check_keys(x))
+    if (consul_validate_kv_request(x))
         return;
     if (consul_read_uuid(x->match.args[0], &id)) {
         response_error(x, 400, "bad_request", "the ID of a session must be a UUID");
         return;
     }
-    if (exchange_blocks(x, key_cache_session_resource(s, &id)))
+    if (exchange_await_change(x, key_cache_session_resource(cache, &id)))
         return;
-    const struct told_session *t = key_cache_session(s, &id);
+    const struct told_session *entry = key_cache_find_session(cache, &id);
     struct buf *out = response_json(x);
 
     json_open(out, '[');
-    if (t)
-        write_session(out, x, t);
+    if (entry)
+        write_session(out, x, entry);
     json_close(out, ']');
 }
 
 void consul_session_node(struct exchange *x)
 {
-    struct key_cache *s = &x->hub->key_cache;
-    const struct dir_member *m = directory_named(&x->hub->directory, x->match.args[0]);
+    struct key_cache *cache = &x->hub->key_cache;
+    const struct dir_member *m = directory_member_by_name(&x->hub->directory, x->match.args[0]);
     struct bytes node = m ? ulid_bytes(&m->info.id) : bytes_str("-"); /* "-": unknown node */
 
-    if (consul_check_keys(x) ||
-        exchange_blocks(x, key_cache_view_resource(s, KEY_CACHE_NODE, node, (struct bytes){0})))
+    if (consul_validate_kv_request(x) ||
+        exchange_await_change(
+            x, key_cache_view_resource(cache, KEY_CACHE_NODE, node, (struct bytes){0})))
         return;
     struct buf *out = response_json(x);
 
     json_open(out, '[');
-    for (const struct told_session *t = key_cache_first_session(s); t;
-         t = key_cache_next_session(s, t)) {
-        if (m && ulid_equal(&t->node, &m->info.id))
-            write_session(out, x, t);
+    for (const struct told_session *entry = key_cache_first_session(cache); entry;
+         entry = key_cache_next_session(cache, entry)) {
+        if (m && ulid_equal(&entry->node, &m->info.id))
+            write_session(out, x, entry);
     }
     json_close(out, ']');
 }
@@ -121,7 +122,7 @@ static void on_session_opened(struct exchange *x, enum wire_kind kind, struct by
     json_open(out, '{');
     consul_write_uuid(out, "ID", &reply.id);
     json_close(out, '}');
-    exchange_catch_up(x, reply.told);
+    exchange_await_key_cache(x, reply.told);
 }
 
 void consul_session_create(struct exchange *x)
@@ -130,7 +131,7 @@ void consul_session_create(struct exchange *x)
     struct buf payload = {0};
     const char *why;
 
-    if (consul_check_keys(x))
+    if (consul_validate_kv_request(x))
         return;
     if (consul_read_session(&request.session, buf_bytes(&x->body), bytes_str(x->hub->name), &x->mem,
                             &why)) {
@@ -148,12 +149,12 @@ static void on_session_ended(struct exchange *x, enum wire_kind kind, struct byt
     if (decode_session_reply(x, kind, payload, &reply))
         return;
     buf_str(response_json(x), "true");
-    exchange_catch_up(x, reply.told);
+    exchange_await_key_cache(x, reply.told);
 }
 
 static int read_id(struct exchange *x, struct ulid *ret)
 {
-    if (consul_check_keys(x))
+    if (consul_validate_kv_request(x))
         return 1;
     if (consul_read_uuid(x->match.args[0], ret) == 0)
         return 0;
@@ -174,7 +175,7 @@ void consul_session_destroy(struct exchange *x)
 
     if (read_id(x, &request.id))
         return;
-    if (!key_cache_session(&x->hub->key_cache, &request.id)) {
+    if (!key_cache_find_session(&x->hub->key_cache, &request.id)) {
         respond_already_gone(x);
         return;
     }
@@ -188,11 +189,11 @@ static void on_session_renewed(struct exchange *x, enum wire_kind kind, struct b
 
     if (decode_session_reply(x, kind, payload, &reply))
         return;
-    struct told_session t = {.id = reply.id, .node = reply.node, .session = reply.session};
+    struct told_session entry = {.id = reply.id, .node = reply.node, .session = reply.session};
     struct buf *out = response_json(x);
 
     json_open(out, '[');
-    write_session(out, x, &t);
+    write_session(out, x, &entry);
     json_close(out, ']');
 }
 

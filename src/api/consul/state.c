@@ -24,14 +24,14 @@ static bool matches_state(const enum endpoint_health *state, enum endpoint_healt
     return !state || *state == health;
 }
 
-struct list { /* state of a long response, which is written in several steps */
+struct check_listing { /* state of a long response, which is written in several steps */
     const enum endpoint_health *state;
     const struct filter *filter;
 };
 
 static void write_node_checks(struct exchange *x, const struct dir_member *m)
 {
-    const struct list *list = x->work;
+    const struct check_listing *list = x->work;
     struct buf *out = &x->response.body;
     const struct lookup_member *member = &m->info;
 
@@ -47,12 +47,12 @@ static void write_node_checks(struct exchange *x, const struct dir_member *m)
 
 static void write_members(struct exchange *x)
 {
-    const struct list *list = x->work;
+    const struct check_listing *list = x->work;
     struct buf *out = &x->response.body;
     struct directory *d = &x->hub->directory;
 
     for (const struct dir_member *m = directory_first_member(d); m; m = directory_next_member(m)) {
-        bool alive = member_state_serves(m->info.state, m->info.restarting);
+        bool alive = member_state_is_serving(m->info.state, m->info.restarting);
         enum endpoint_health health = alive ? ENDPOINT_HEALTH_PASSING : ENDPOINT_HEALTH_CRITICAL;
         size_t from = out->len;
 
@@ -66,33 +66,33 @@ static void write_members(struct exchange *x)
     }
 }
 
-static void write_checks(struct exchange *x, const struct consul_group *g)
+static void write_checks(struct exchange *x, const struct consul_instance *inst)
 {
-    const struct list *list = x->work;
+    const struct check_listing *list = x->work;
     struct buf *out = &x->response.body;
     const struct endpoint_check *checks;
-    uint32_t n = consul_checks(g, &checks, &x->mem);
+    uint32_t n = consul_get_checks(inst, &checks, &x->mem);
 
     for (uint32_t i = 0; i < n; i++) {
         size_t from = out->len;
 
         if (!matches_state(list->state, checks[i].health))
             continue;
-        consul_write_service_check(out, g, &checks[i], &x->mem);
+        consul_write_service_check(out, inst, &checks[i], &x->mem);
         consul_apply_filter(out, from, from, list->filter);
     }
 }
 
 static void write_service(struct exchange *x, const struct dir_service *s)
 {
-    struct consul_group g;
+    struct consul_instance inst;
     uint32_t at = 0;
 
-    if (consul_cluster(s).len)
+    if (consul_cluster_of(s).len)
         return;
-    while (consul_next_instance(s, &at, &g)) {
-        consul_cap_index(&g, x->response.resource);
-        write_checks(x, &g);
+    while (consul_next_instance(s, &at, &inst)) {
+        consul_cap_index(&inst, x->response.resource);
+        write_checks(x, &inst);
     }
 }
 
@@ -111,14 +111,14 @@ void consul_health_state(struct exchange *x)
     }
     const enum endpoint_health *health = state == 0 ? NULL : &states[state].health;
 
-    if (consul_check_filtered(x, consul_check_selectors, &filter) ||
-        exchange_blocks(x, health ? &d->checks[*health] : &d->all_checks))
+    if (consul_parse_filter(x, consul_check_selectors, &filter) ||
+        exchange_await_change(x, health ? &d->checks[*health] : &d->all_checks))
         return;
-    struct list *list = arena_alloc(&x->mem, sizeof(*list));
+    struct check_listing *list = arena_alloc(&x->mem, sizeof(*list));
 
-    *list = (struct list){.state = health, .filter = filter};
+    *list = (struct check_listing){.state = health, .filter = filter};
     x->work = list;
     json_open(response_json(x), '[');
     write_members(x);
-    exchange_write(x, /* node= */ NULL, write_service, ']');
+    exchange_write_services(x, /* node= */ NULL, write_service, ']');
 }

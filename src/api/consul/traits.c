@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define OVERRIDE               "kith-tag-override"
-#define TAGGED                 "kith-address-" /* followed by the address's tag */
+#define META_TAG_OVERRIDE      "kith-tag-override"
+#define META_ADDRESS_PREFIX    "kith-address-" /* followed by the address's tag */
 #define TAGGED_MAX             8u
-#define TAG_LONGEST            PAIR_VALUE_MAX
+#define LONG_TAG_MAX           PAIR_VALUE_MAX
 #define WEIGHT_MAX             65535u /* as in SRV records */
 #define DEFAULT_WARNING_WEIGHT 1u
 
@@ -60,7 +60,7 @@ static int parse_addresses(struct consul_reader *r, json_t *all, struct traits *
             consul_read_member(r, entry, "Address", REGISTER_ENDPOINT_ADDR_MAX, &address) ||
             consul_read_unsigned(r, entry, "Port", &port) || port > UINT16_MAX)
             return consul_refuse(r, "each of TaggedAddresses needs an Address and a Port");
-        add_meta(r, t, arena_printf(r->mem, TAGGED "%s", name),
+        add_meta(r, t, arena_printf(r->mem, META_ADDRESS_PREFIX "%s", name),
                  arena_printf(r->mem, "%u " BYTES_FMT, (unsigned)port, BYTES_ARG(address)));
     }
     return 0;
@@ -88,7 +88,7 @@ static int parse_long_tags(struct consul_reader *r, json_t *tags, struct traits 
 
         if (!is_long(tag))
             continue;
-        if (consul_read_text(r, tag, TAG_LONGEST, &text))
+        if (consul_read_text(r, tag, LONG_TAG_MAX, &text))
             return 1;
         t->meta[t->n++] =
             (struct pair){bytes_str(arena_printf(r->mem, LOOKUP_META_TAG "%u", (unsigned)i)), text};
@@ -98,14 +98,14 @@ static int parse_long_tags(struct consul_reader *r, json_t *tags, struct traits 
 
 int consul_read_traits(struct consul_reader *r, json_t *service, struct register_endpoint *ret)
 {
-    json_t *weights = consul_value(service, "Weights");
-    json_t *addresses = consul_value(service, "TaggedAddresses");
-    json_t *tags = consul_value(service, "Tags");
+    json_t *weights = consul_get_field(service, "Weights");
+    json_t *addresses = consul_get_field(service, "TaggedAddresses");
+    json_t *tags = consul_get_field(service, "Tags");
     uint32_t long_n = count_long(tags);
     struct traits t = {.n = ret->meta_n};
 
     if (!weights && !addresses && !long_n &&
-        !json_is_true(consul_value(service, "EnableTagOverride")))
+        !json_is_true(consul_get_field(service, "EnableTagOverride")))
         return 0;
     t.meta = arena_array(r->mem, ret->meta_n + TAGGED_MAX + 2 + long_n, sizeof(*t.meta));
     if (ret->meta_n)
@@ -113,8 +113,8 @@ int consul_read_traits(struct consul_reader *r, json_t *service, struct register
     if ((weights && parse_weights(r, weights, &t)) ||
         (addresses && parse_addresses(r, addresses, &t)) || parse_long_tags(r, tags, &t))
         return 1;
-    if (json_is_true(consul_value(service, "EnableTagOverride")))
-        add_meta(r, &t, OVERRIDE, "true");
+    if (json_is_true(consul_get_field(service, "EnableTagOverride")))
+        add_meta(r, &t, META_TAG_OVERRIDE, "true");
     ret->meta = t.meta;
     ret->meta_n = t.n;
     return t.n > REGISTER_ENDPOINT_META_MAX_ITEMS
@@ -124,19 +124,19 @@ int consul_read_traits(struct consul_reader *r, json_t *service, struct register
 
 /* ---- output ---- */
 
-void consul_write_weights(struct buf *out, const char *name, const struct consul_group *g)
+void consul_write_weights(struct buf *out, const char *name, const struct consul_instance *inst)
 {
-    struct bytes stored = consul_meta_of(g, LOOKUP_META_WEIGHTS);
-    unsigned passing = g->ports->weight, warning = DEFAULT_WARNING_WEIGHT;
+    struct bytes stored = consul_meta_of(inst, LOOKUP_META_WEIGHTS);
+    unsigned passing = inst->endpoints->weight, warning = DEFAULT_WARNING_WEIGHT;
     char text[32];
 
     snprintf(text, sizeof(text), BYTES_FMT, BYTES_ARG(stored));
     if (stored.len && sscanf(text, "%u %u", &passing, &warning) != 2)
-        passing = g->ports->weight;
+        passing = inst->endpoints->weight;
     json_name(out, name);
     json_open(out, '{');
-    json_unsigned_of(out, "Passing", passing);
-    json_unsigned_of(out, "Warning", warning);
+    json_put_unsigned(out, "Passing", passing);
+    json_put_unsigned(out, "Warning", warning);
     json_close(out, '}');
 }
 
@@ -150,24 +150,24 @@ static void write_address(struct buf *out, struct bytes name, struct bytes store
     json_text(out, name);
     buf_byte(out, ':');
     json_open(out, '{');
-    json_text_of(out, "Address",
-                 space ? bytes_of(space + 1, stored.len - len - 1) : (struct bytes){0});
-    json_unsigned_of(out, "Port", port);
+    json_put_text(out, "Address",
+                  space ? bytes_of(space + 1, stored.len - len - 1) : (struct bytes){0});
+    json_put_unsigned(out, "Port", port);
     json_close(out, '}');
 }
 
-void consul_write_traits(struct buf *out, const char *prefix, const struct consul_group *g)
+void consul_write_traits(struct buf *out, const char *prefix, const struct consul_instance *inst)
 {
-    const struct bytes tagged = bytes_str(TAGGED);
+    const struct bytes tagged = bytes_str(META_ADDRESS_PREFIX);
     char name[48];
 
     snprintf(name, sizeof(name), "%sEnableTagOverride", prefix);
-    json_bool_of(out, name, consul_meta_of(g, OVERRIDE).len > 0);
+    json_put_bool(out, name, consul_meta_of(inst, META_TAG_OVERRIDE).len > 0);
     snprintf(name, sizeof(name), "%sTaggedAddresses", prefix);
     json_name(out, name);
     json_open(out, '{');
-    for (uint32_t i = 0; i < g->ports->meta_n; i++) {
-        const struct pair *p = &g->ports->meta[i];
+    for (uint32_t i = 0; i < inst->endpoints->meta_n; i++) {
+        const struct pair *p = &inst->endpoints->meta[i];
 
         if (bytes_starts(p->key, tagged) && p->value.len)
             write_address(out, bytes_of(p->key.data + tagged.len, p->key.len - tagged.len),

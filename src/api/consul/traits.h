@@ -12,7 +12,7 @@
 int consul_read_traits(struct consul_reader *r, json_t *service, struct register_endpoint *ret);
 
 /* These append members to an open JSON object. `prefix` is "" in a service, and "Service" in a catalog entry. */
-void consul_write_weights(struct buf *out, const char *name, const struct consul_group *g);
-void consul_write_traits(struct buf *out, const char *prefix, const struct consul_group *g);
+void consul_write_weights(struct buf *out, const char *name, const struct consul_instance *inst);
+void consul_write_traits(struct buf *out, const char *prefix, const struct consul_instance *inst);
 
 #endif

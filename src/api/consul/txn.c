@@ -14,8 +14,8 @@ static void write_errors(struct buf *out, const struct keys_changed *reply)
     json_open(out, '[');
     for (uint32_t i = 0; i < reply->errors_n; i++) {
         json_open(out, '{');
-        json_unsigned_of(out, "OpIndex", reply->errors[i].op);
-        json_text_of(out, "What", reply->errors[i].text);
+        json_put_unsigned(out, "OpIndex", reply->errors[i].op);
+        json_put_text(out, "What", reply->errors[i].text);
         json_close(out, '}');
     }
     json_close(out, ']');
@@ -43,7 +43,7 @@ static void on_txn_reply(struct exchange *x, enum wire_kind kind, struct bytes p
     json_close(out, '}');
     x->response.status = reply.done ? 200 : 409;
     /* Respond once the key cache has update number `told`, which contains this change. */
-    exchange_catch_up(x, reply.told);
+    exchange_await_key_cache(x, reply.told);
 }
 
 void consul_txn(struct exchange *x)
@@ -52,7 +52,7 @@ void consul_txn(struct exchange *x)
     struct buf payload = {0};
     const char *why;
 
-    if (consul_check_keys(x))
+    if (consul_validate_kv_request(x))
         return;
     if (consul_read_txn(&request, buf_bytes(&x->body), &x->mem, &why)) {
         response_error(x, 400, "bad_request", "%s", why);

@@ -6,11 +6,11 @@
 
 struct entry {
     uint64_t hash;
-    const uint64_t *word; /* valid only in the map of `generation` */
-    uint64_t value, generation;
-    kith_time until_us;
+    const uint64_t *watch_word; /* valid only in the map of `generation` */
+    uint64_t watch_value, generation;
+    kith_time expires_us;
     size_t size;
-    struct cached cached;
+    struct cached_answer cached;
     uint16_t type;
     uint8_t name_len;
     uint8_t name[];
@@ -71,12 +71,12 @@ static bool entry_matches(const struct entry *e, const struct question *q, uint6
 
 static bool is_entry_valid(const struct entry *e, const struct lookup_map *map, kith_time now_us)
 {
-    return e->generation == map->generation && lookup_get_acquire(e->word) == e->value &&
-           now_us < e->until_us;
+    return e->generation == map->generation &&
+           lookup_get_acquire(e->watch_word) == e->watch_value && now_us < e->expires_us;
 }
 
-struct cached *answer_cache_find(struct answer_cache *c, const struct question *q,
-                                 const struct lookup_map *map, kith_time now_us)
+struct cached_answer *answer_cache_find(struct answer_cache *c, const struct question *q,
+                                        const struct lookup_map *map, kith_time now_us)
 {
     uint64_t hash = hash_of(c, q);
     struct entry **set = c->entries[hash % ANSWER_CACHE_SETS];
@@ -92,9 +92,10 @@ struct cached *answer_cache_find(struct answer_cache *c, const struct question *
     return NULL;
 }
 
-struct cached *answer_cache_put(struct answer_cache *c, const struct question *q,
-                                const struct lookup_map *map, const struct zone_answer *answer,
-                                const struct query_name *qname, kith_time now_us)
+struct cached_answer *answer_cache_put(struct answer_cache *c, const struct question *q,
+                                       const struct lookup_map *map,
+                                       const struct zone_answer *answer,
+                                       const struct query_name *qname, kith_time now_us)
 {
     size_t size = sizeof(struct entry) + q->name_len + answer->answers->size;
     uint64_t hash = hash_of(c, q);
@@ -103,10 +104,10 @@ struct cached *answer_cache_put(struct answer_cache *c, const struct question *q
 
     *e = (struct entry){
         .hash = hash,
-        .word = answer->word,
-        .value = answer->value,
+        .watch_word = answer->watch_word,
+        .watch_value = answer->watch_value,
         .generation = map->generation,
-        .until_us = answer->partial ? now_us + ANSWER_CACHE_PARTIAL_US : KITH_NEVER,
+        .expires_us = answer->partial ? now_us + ANSWER_CACHE_PARTIAL_US : KITH_NEVER,
         .size = size,
         .cached = {answer->answers, (uint8_t)qname->domain, qname->domain_at},
         .type = q->type,

@@ -21,7 +21,7 @@
 
 struct answer_cache;
 
-struct cached {
+struct cached_answer {
     struct answers *answers;
     uint8_t domain, domain_at; /* as in struct query_name */
 };
@@ -32,12 +32,13 @@ void answer_cache_free(struct answer_cache *c); /* accepts NULL */
 
 /* Returns the valid entry for the question's name and type, or NULL. The result is borrowed until the next find or
  * put. */
-struct cached *answer_cache_find(struct answer_cache *c, const struct question *q,
-                                 const struct lookup_map *map, kith_time now_us);
+struct cached_answer *answer_cache_find(struct answer_cache *c, const struct question *q,
+                                        const struct lookup_map *map, kith_time now_us);
 
 /* Takes ownership of answer->answers, and returns the new entry. answer->watch_word must point into `map`. */
-struct cached *answer_cache_put(struct answer_cache *c, const struct question *q,
-                                const struct lookup_map *map, const struct zone_answer *answer,
-                                const struct query_name *qname, kith_time now_us);
+struct cached_answer *answer_cache_put(struct answer_cache *c, const struct question *q,
+                                       const struct lookup_map *map,
+                                       const struct zone_answer *answer,
+                                       const struct query_name *qname, kith_time now_us);
 
 #endif

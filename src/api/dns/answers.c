@@ -12,15 +12,15 @@
 #define TTL_AT           6
 #define LENGTH_AT        10
 #define CLASS_IN         1
-#define FIXED            12 /* bytes of a record before its data */
-#define SRV_TARGET       (FIXED + 6)
+#define RECORD_HEAD      12 /* bytes of a record before its data */
+#define SRV_TARGET       (RECORD_HEAD + 6)
 #define POINTER_MAX      0x3fff /* largest offset that a compression pointer can hold */
 #define OPT_BYTES        11
 #define EDNS_DO          0x80
 #define EDE_BYTES        6
 #define EDE_CODE         15
 #define STRING_MAX       255
-#define SEEN_MIN         16
+#define CAPACITY_MIN     16
 #define HASH_FACTOR      UINT64_C(0x9e3779b97f4a7c15)
 
 static inline void put16(uint8_t *p, unsigned value)
@@ -43,9 +43,9 @@ struct answers_draft {
     struct answer_address *addresses;
     uint32_t records_n, addresses_n, records_cap, addresses_cap;
     uint32_t ttl_s;
-    uint32_t total_len; /* size of all records in a message */
-    uint32_t *seen;     /* hash set of address records: offset + 1, or 0 if free */
-    uint32_t *seen_no;  /* parallel to `seen`: the record's index */
+    uint32_t total_len;   /* size of all records in a message */
+    uint32_t *seen;       /* hash set of address records: offset + 1, or 0 if free */
+    uint32_t *seen_index; /* parallel to `seen`: the record's index */
     uint32_t seen_n, seen_cap;
 };
 
@@ -68,7 +68,7 @@ static void free_draft(struct answers_draft *d)
     mem_free(d->records);
     mem_free(d->addresses);
     mem_free(d->seen);
-    mem_free(d->seen_no);
+    mem_free(d->seen_index);
     mem_free(d);
 }
 
@@ -101,7 +101,7 @@ struct answers *answers_end(struct answers_draft *d, bool ordered)
 /* Appends the part of a record before its data (RFC 1035, 4.1.3). Returns where it begins. */
 static size_t begin_record(struct answers_draft *d, uint16_t type)
 {
-    uint8_t fixed[FIXED] = {0};
+    uint8_t fixed[RECORD_HEAD] = {0};
     size_t at = d->bytes.len;
 
     put16(fixed, POINTER_TO_QNAME);
@@ -117,11 +117,11 @@ static uint16_t end_record(struct answers_draft *d, size_t at)
 {
     size_t len = d->bytes.len - at;
 
-    if (d->total_len + len > DNS_MESSAGE) {
+    if (d->total_len + len > DNS_MESSAGE_MAX) {
         d->bytes.len = at;
         return 0;
     }
-    put16(d->bytes.data + at + LENGTH_AT, (unsigned)(len - FIXED));
+    put16(d->bytes.data + at + LENGTH_AT, (unsigned)(len - RECORD_HEAD));
     d->total_len += (uint32_t)len;
     return (uint16_t)len;
 }
@@ -149,7 +149,7 @@ static bool add_record(struct answers_draft *d, uint16_t len, uint16_t target_at
     if (len == 0)
         return false;
     if (d->records_n == d->records_cap) {
-        d->records_cap = d->records_cap ? d->records_cap * 2 : SEEN_MIN;
+        d->records_cap = d->records_cap ? d->records_cap * 2 : CAPACITY_MIN;
         d->records = mem_grow(d->records, d->records_cap, sizeof(*d->records));
     }
     d->records[d->records_n++] = (struct answer_record){
@@ -185,79 +185,80 @@ static uint32_t find_seen_slot(const struct answers_draft *d, uint32_t at, uint1
 
 static void grow_seen(struct answers_draft *d)
 {
-    uint32_t *old = d->seen, *old_no = d->seen_no, old_cap = d->seen_cap;
+    uint32_t *old = d->seen, *old_index = d->seen_index, old_cap = d->seen_cap;
 
-    d->seen_cap = old_cap ? 2 * old_cap : SEEN_MIN;
+    d->seen_cap = old_cap ? 2 * old_cap : CAPACITY_MIN;
     d->seen = mem_alloc(d->seen_cap * sizeof(*d->seen));
-    d->seen_no = mem_alloc(d->seen_cap * sizeof(*d->seen_no));
+    d->seen_index = mem_alloc(d->seen_cap * sizeof(*d->seen_index));
     for (uint32_t i = 0; i < old_cap; i++) {
         if (!old[i])
             continue;
         const uint8_t *record = d->bytes.data + (old[i] - 1);
-        uint16_t len = (uint16_t)(FIXED + (record[FIXED - 2] << 8 | record[FIXED - 1]));
+        uint16_t len =
+            (uint16_t)(RECORD_HEAD + (record[RECORD_HEAD - 2] << 8 | record[RECORD_HEAD - 1]));
         uint32_t slot = find_seen_slot(d, old[i] - 1, len);
 
         d->seen[slot] = old[i];
-        d->seen_no[slot] = old_no[i];
+        d->seen_index[slot] = old_index[i];
     }
     mem_free(old);
-    mem_free(old_no);
+    mem_free(old_index);
 }
 
 /* Deduplicates the address record just written. A new record gets the index `idx`. A duplicate is removed, and false
  * is returned. In both cases *ret_idx is the address's index. */
-static bool keep_if_new(struct answers_draft *d, uint16_t len, uint32_t no, uint32_t *ret_no)
+static bool keep_if_new(struct answers_draft *d, uint16_t len, uint32_t idx, uint32_t *ret_idx)
 {
     if (2 * (d->seen_n + 1) > d->seen_cap)
         grow_seen(d);
     uint32_t at = (uint32_t)d->bytes.len - len, slot = find_seen_slot(d, at, len);
 
-    *ret_no = d->seen[slot] ? d->seen_no[slot] : no;
+    *ret_idx = d->seen[slot] ? d->seen_index[slot] : idx;
     if (d->seen[slot]) {
         d->bytes.len -= len;
         d->total_len -= len;
         return false;
     }
     d->seen[slot] = at + 1;
-    d->seen_no[slot] = no;
+    d->seen_index[slot] = idx;
     d->seen_n++;
     return true;
 }
 
 static uint16_t write_address(struct answers_draft *d, int family, const void *addr)
 {
-    bool six = family == AF_INET6;
-    size_t at = begin_record(d, six ? DNS_AAAA : DNS_A);
+    bool ipv6 = family == AF_INET6;
+    size_t at = begin_record(d, ipv6 ? DNS_AAAA : DNS_A);
 
-    buf_append(&d->bytes, addr, six ? sizeof(struct in6_addr) : sizeof(struct in_addr));
+    buf_append(&d->bytes, addr, ipv6 ? sizeof(struct in6_addr) : sizeof(struct in_addr));
     return end_record(d, at);
 }
 
 bool answers_add_address(struct answers_draft *d, int family, const void *addr)
 {
     uint16_t len = write_address(d, family, addr);
-    uint32_t no;
+    uint32_t idx;
 
-    return len && keep_if_new(d, len, d->records_n, &no) &&
+    return len && keep_if_new(d, len, d->records_n, &idx) &&
            add_record(d, len, 0, ANSWERS_NO_ADDRESS);
 }
 
-static uint32_t target_address(struct answers_draft *d, int family, const void *addr)
+static uint32_t add_target_address(struct answers_draft *d, int family, const void *addr)
 {
     uint16_t len = family == AF_UNSPEC ? 0 : write_address(d, family, addr);
-    uint32_t no;
+    uint32_t idx;
 
     if (len == 0)
         return ANSWERS_NO_ADDRESS;
-    if (!keep_if_new(d, len, d->addresses_n, &no))
-        return no;
+    if (!keep_if_new(d, len, d->addresses_n, &idx))
+        return idx;
     if (d->addresses_n == d->addresses_cap) {
-        d->addresses_cap = d->addresses_cap ? d->addresses_cap * 2 : SEEN_MIN;
+        d->addresses_cap = d->addresses_cap ? d->addresses_cap * 2 : CAPACITY_MIN;
         d->addresses = mem_grow(d->addresses, d->addresses_cap, sizeof(*d->addresses));
     }
     d->addresses[d->addresses_n++] =
         (struct answer_address){.at = (uint32_t)d->bytes.len - len, .len = len};
-    return no;
+    return idx;
 }
 
 /* ---- the other records ---- */
@@ -265,7 +266,7 @@ static uint32_t target_address(struct answers_draft *d, int family, const void *
 bool answers_add_srv(struct answers_draft *d, uint16_t priority, uint16_t weight, uint16_t port,
                      struct bytes name, int family, const void *addr)
 {
-    uint32_t address = target_address(d, family, addr);
+    uint32_t address = add_target_address(d, family, addr);
     size_t at = begin_record(d, DNS_SRV);
 
     push_16(d, priority);
@@ -366,9 +367,10 @@ static unsigned put_addresses(struct message_writer *w, struct answers *a, uint3
         size_t target = first + r->target_at, at = w->at;
 
         first += r->len;
-        if (r->address == ANSWERS_NO_ADDRESS || a->addresses[r->address].seen == a->messages)
+        if (r->address == ANSWERS_NO_ADDRESS ||
+            a->addresses[r->address].last_message == a->messages)
             continue;
-        a->addresses[r->address].seen = a->messages;
+        a->addresses[r->address].last_message = a->messages;
         if (target > POINTER_MAX ||
             !put_record(w, a->bytes + a->addresses[r->address].at, a->addresses[r->address].len))
             break;

@@ -27,7 +27,7 @@ struct answer_record {
 struct answer_address {
     uint32_t at;
     uint16_t len;
-    uint32_t seen; /* number of the last message that included it, to avoid duplicates */
+    uint32_t last_message; /* number of the last message that included it, to avoid duplicates */
 };
 
 struct answers { /* a single allocation */

@@ -19,7 +19,7 @@ struct dns_containers {
     struct arena mem;
     bool follow_host;
     struct forward_servers host_servers;
-    kith_time read_us;
+    kith_time servers_read_us;
 };
 
 struct dns_containers *dns_containers_new(bool follow_host)
@@ -76,12 +76,12 @@ static void read_host_servers(struct dns_containers *c, kith_time now_us)
     const struct bytes *words;
 
     resolv_conf_read(&text);
-    uint32_t n = resolv_conf_words(buf_bytes(&text), "nameserver", &words, &mem);
+    uint32_t n = resolv_conf_get_values(buf_bytes(&text), "nameserver", &words, &mem);
 
     c->host_servers.n = 0;
     for (uint32_t i = 0; i < n; i++)
         add_server(&c->host_servers, words[i]);
-    c->read_us = now_us;
+    c->servers_read_us = now_us;
     buf_deinit(&text);
     arena_deinit(&mem);
 }
@@ -105,7 +105,7 @@ static bool choose_servers(struct dns_containers *c, const struct plan_container
     }
     if (client->dns_n || !c->follow_host)
         return !client->dns_n || query->servers.n;
-    if (!c->read_us || query->now_us >= c->read_us + HOST_SERVERS_US)
+    if (!c->servers_read_us || query->now_us >= c->servers_read_us + HOST_SERVERS_US)
         read_host_servers(c, query->now_us);
     query->servers = c->host_servers;
     return true;
@@ -119,7 +119,7 @@ static struct bytes to_dotted_name(char text[DNS_NAME_MAX], const struct questio
 
     memcpy(text, q->lower + 1, len);
     for (unsigned i = 1; i < q->labels; i++)
-        text[q->at[i] - 1] = '.';
+        text[q->label_at[i] - 1] = '.';
     return bytes_of(text, len);
 }
 
@@ -190,7 +190,7 @@ static size_t answer_private(const struct network_plan *plan, const struct plan_
     bool found = find_private_name(plan, client, &q, draft, &opts.rcode);
     struct answers *answers = answers_end(draft, /* ordered= */ false);
 
-    opts.max_len = query->tcp ? DNS_MESSAGE : q.udp_size;
+    opts.max_len = query->tcp ? DNS_MESSAGE_MAX : q.udp_size;
     answers->rotation = answers->records_n ? q.id % answers->records_n : 0;
     size_t len = found ? answers_write(out, &q, answers, &opts) : 0;
 
@@ -206,7 +206,7 @@ static enum respond_verdict answer_container(struct dns_containers *c, struct re
 
     memcpy(&from, query->from, sizeof(from));
     const struct plan_container *client =
-        network_names_container(&c->plan, ntohl(from.sin_addr.s_addr));
+        network_names_find_container(&c->plan, ntohl(from.sin_addr.s_addr));
 
     if (!client)
         return RESPOND_NOTHING;

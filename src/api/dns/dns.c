@@ -31,7 +31,7 @@ struct dns {
     struct dns_listener listeners[DNS_CONTEXT_ADDRESSES_MAX];
     size_t listeners_n;
     struct streams *streams;
-    /* DNS_MESSAGE bytes for responses built from upstream data; NULL without forwarding. */
+    /* DNS_MESSAGE_MAX bytes for responses built from upstream data; NULL without forwarding. */
     uint8_t *answer;
     zactor_t *actor;
     pthread_mutex_t lock; /* guards `stats` */
@@ -72,7 +72,7 @@ struct dns *dns_open(struct dns_config *config, struct buf *why)
     if (config->respond.forwards) {
         static const char *const local[] = {"127.0.0.1:53"}; /* the default of resolv.conf(5) */
 
-        d->answer = mem_alloc(DNS_MESSAGE);
+        d->answer = mem_alloc(DNS_MESSAGE_MAX);
         d->ctx.forward = config->forwards_n ? forward_new(config->forwards, config->forwards_n, why)
                                             : forward_new(local, 1, why);
     }
@@ -111,8 +111,8 @@ static void relay_forwarded(struct dns *d)
         struct bytes message = done.answer;
 
         if (done.substituted) {
-            size_t len = responder_resolved(d->ctx.responder, done.query, done.answer,
-                                            done.client->stream != 0, d->answer);
+            size_t len = responder_on_upstream(d->ctx.responder, done.query, done.answer,
+                                               done.client->stream != 0, d->answer);
 
             message = bytes_of(d->answer, len);
         } else if (message.len == 0) {
@@ -221,10 +221,10 @@ static void write_metric(struct buf *out, const char *name, const char *type, co
                value);
 }
 
-static void write_counts(struct buf *out, const struct dns_stats *n)
+static void write_counts(struct buf *out, const struct dns_stats *stats)
 {
-    const struct dns_context_counts *d = &n->io;
-    const struct respond_counts *r = &n->respond;
+    const struct dns_context_counts *io = &stats->io;
+    const struct respond_counts *r = &stats->respond;
 
     write_metric(out, "kith_dns_truncated_total", "counter", "Truncated answers (TC).",
                  r->truncated);
@@ -236,15 +236,15 @@ static void write_counts(struct buf *out, const struct dns_stats *n)
     write_metric(out, "kith_dns_ignored_total", "counter", "Messages that are not queries.",
                  r->ignored);
     write_metric(out, "kith_dns_limited_total", "counter", "Queries dropped by the rate limit.",
-                 d->dropped);
+                 io->dropped);
     write_metric(out, "kith_dns_slipped_total", "counter",
-                 "Queries that the rate limit sent to TCP.", d->slipped);
-    write_metric(out, "kith_dns_connections", "gauge", "Open TCP connections.", d->streams);
+                 "Queries that the rate limit sent to TCP.", io->slipped);
+    write_metric(out, "kith_dns_connections", "gauge", "Open TCP connections.", io->streams);
     write_metric(out, "kith_dns_turned_away_total", "counter",
-                 "Connections closed to make room for others.", d->evicted);
-    write_metric(out, "kith_dns_forwarded_total", "counter", "Forwarded queries.", d->forwarded);
+                 "Connections closed to make room for others.", io->evicted);
+    write_metric(out, "kith_dns_forwarded_total", "counter", "Forwarded queries.", io->forwarded);
     write_metric(out, "kith_dns_unforwarded_total", "counter",
-                 "Queries that could not be forwarded, or got no answer.", d->forward_failed);
+                 "Queries that could not be forwarded, or got no answer.", io->forward_failed);
 }
 
 uint64_t dns_query_count(struct dns *d)
@@ -256,12 +256,12 @@ uint64_t dns_query_count(struct dns *d)
     return n;
 }
 
-void dns_metrics(void *arg, struct buf *out)
+void dns_write_metrics(void *arg, struct buf *out)
 {
     struct dns *d = arg;
 
     pthread_mutex_lock(&d->lock);
-    struct dns_stats n = d->stats;
+    struct dns_stats stats = d->stats;
 
     pthread_mutex_unlock(&d->lock);
     buf_printf(out,
@@ -269,13 +269,13 @@ void dns_metrics(void *arg, struct buf *out)
                "# TYPE kith_dns_queries_total counter\n"
                "kith_dns_queries_total{transport=\"udp\"} %" PRIu64
                "\nkith_dns_queries_total{transport=\"tcp\"} %" PRIu64 "\n",
-               n.io.udp, n.io.tcp);
+               stats.io.udp, stats.io.tcp);
     buf_str(out, "# HELP kith_dns_answers_total Answers by response code.\n"
                  "# TYPE kith_dns_answers_total counter\n");
     for (size_t i = 0; i < RESPOND_RCODES; i++)
         buf_printf(out, "kith_dns_answers_total{rcode=\"%s\"} %" PRIu64 "\n", rcode_names[i],
-                   n.respond.rcodes[i]);
-    write_counts(out, &n);
+                   stats.respond.rcodes[i]);
+    write_counts(out, &stats);
     times_write(out, "kith_dns_request_duration_seconds",
-                "Time from receiving a batch of queries to sending its answers.", &n.times);
+                "Time from receiving a batch of queries to sending its answers.", &stats.times);
 }

@@ -39,6 +39,6 @@ uint64_t dns_query_count(struct dns *d);
 
 /* Appends the DNS part of /metrics. `arg` is the struct dns. Any thread may call it between dns_open() and
  * dns_stop(). */
-void dns_metrics(void *arg, struct buf *out);
+void dns_write_metrics(void *arg, struct buf *out);
 
 #endif

@@ -26,7 +26,7 @@ struct dns_nodes {
     size_t addrs_n;
     uint32_t alive, not_alive;
     uint64_t generation, index; /* version of the lookup file at the last rebuild */
-    kith_time next_us;
+    kith_time next_rebuild_us;
     bool built;
     bool dotted; /* some name has a dot */
 };
@@ -36,14 +36,14 @@ struct dns_nodes *dns_nodes_new(void)
     return mem_alloc(sizeof(struct dns_nodes));
 }
 
-void dns_nodes_free(struct dns_nodes *m)
+void dns_nodes_free(struct dns_nodes *nodes)
 {
-    if (!m)
+    if (!nodes)
         return;
-    arena_deinit(&m->mem);
-    mem_free(m->items);
-    mem_free(m->addrs);
-    mem_free(m);
+    arena_deinit(&nodes->mem);
+    mem_free(nodes->items);
+    mem_free(nodes->addrs);
+    mem_free(nodes);
 }
 
 /* ---- comparators ---- */
@@ -59,7 +59,7 @@ static int compare_names(struct bytes a, struct bytes b)
     return a.len < b.len ? -1 : a.len > b.len;
 }
 
-static int by_name(const void *a, const void *b)
+static int compare_members(const void *a, const void *b)
 {
     const struct lookup_member *x = a, *y = b;
     int order = compare_names(x->name, y->name);
@@ -72,7 +72,7 @@ static int compare_addresses(int family, const struct in6_addr *addr, const stru
     return family != b->family ? family - b->family : memcmp(addr, &b->addr, sizeof(*addr));
 }
 
-static int by_address(const void *a, const void *b)
+static int compare_entries(const void *a, const void *b)
 {
     const struct address_entry *x = a, *y = b;
     int order = compare_addresses(x->family, &x->addr, y);
@@ -82,74 +82,74 @@ static int by_address(const void *a, const void *b)
 
 /* ---- rebuilding ---- */
 
-static void index_address(struct dns_nodes *m, const struct lookup_member *member)
+static void index_address(struct dns_nodes *nodes, const struct lookup_member *member)
 {
-    struct address_entry *p = &m->addrs[m->addrs_n];
+    struct address_entry *entry = &nodes->addrs[nodes->addrs_n];
     char host[LOOKUP_ADDR_MAX + 1];
 
-    *p = (struct address_entry){.member = member};
+    *entry = (struct address_entry){.member = member};
     snprintf(host, sizeof(host), BYTES_FMT, BYTES_ARG(member->host));
-    if (inet_pton(AF_INET, host, &p->addr) == 1)
-        p->family = AF_INET;
-    else if (inet_pton(AF_INET6, host, &p->addr) == 1)
-        p->family = AF_INET6;
+    if (inet_pton(AF_INET, host, &entry->addr) == 1)
+        entry->family = AF_INET;
+    else if (inet_pton(AF_INET6, host, &entry->addr) == 1)
+        entry->family = AF_INET6;
     else
         return;
-    m->addrs_n++;
+    nodes->addrs_n++;
 }
 
-static bool is_dead(const struct lookup_member *m)
+static bool is_dead(const struct lookup_member *member)
 {
-    return m->state == MEMBER_STATE_DEAD && !m->restarting;
+    return member->state == MEMBER_STATE_DEAD && !member->restarting;
 }
 
-static void rebuild_index(struct dns_nodes *m, const struct lookup_map *map)
+static void rebuild_index(struct dns_nodes *nodes, const struct lookup_map *map)
 {
     struct lookup_member member;
     uint64_t at = 0;
     size_t cap = 0;
 
-    arena_deinit(&m->mem);
-    m->n = m->addrs_n = 0;
-    m->alive = m->not_alive = 0;
-    m->dotted = false;
-    while (lookup_read_next_member(map, &at, &m->mem, &member) == 0) {
+    arena_deinit(&nodes->mem);
+    nodes->n = nodes->addrs_n = 0;
+    nodes->alive = nodes->not_alive = 0;
+    nodes->dotted = false;
+    while (lookup_read_next_member(map, &at, &nodes->mem, &member) == 0) {
         if (member.state == MEMBER_STATE_LEFT)
             continue;
-        *(is_dead(&member) ? &m->not_alive : &m->alive) += 1;
-        m->dotted =
-            m->dotted || (member.name.len && memchr(member.name.data, '.', member.name.len));
-        if (m->n == cap) {
+        *(is_dead(&member) ? &nodes->not_alive : &nodes->alive) += 1;
+        nodes->dotted =
+            nodes->dotted || (member.name.len && memchr(member.name.data, '.', member.name.len));
+        if (nodes->n == cap) {
             cap = cap ? 2 * cap : 16;
-            m->items = mem_grow(m->items, cap, sizeof(*m->items));
+            nodes->items = mem_grow(nodes->items, cap, sizeof(*nodes->items));
         }
-        m->items[m->n++] = member;
+        nodes->items[nodes->n++] = member;
     }
-    if (m->n == 0)
+    if (nodes->n == 0)
         return;
-    qsort(m->items, m->n, sizeof(*m->items), by_name);
-    m->addrs = mem_grow(m->addrs, m->n, sizeof(*m->addrs));
-    for (size_t i = 0; i < m->n; i++)
-        index_address(m, &m->items[i]);
-    qsort(m->addrs, m->addrs_n, sizeof(*m->addrs), by_address);
+    qsort(nodes->items, nodes->n, sizeof(*nodes->items), compare_members);
+    nodes->addrs = mem_grow(nodes->addrs, nodes->n, sizeof(*nodes->addrs));
+    for (size_t i = 0; i < nodes->n; i++)
+        index_address(nodes, &nodes->items[i]);
+    qsort(nodes->addrs, nodes->addrs_n, sizeof(*nodes->addrs), compare_entries);
 }
 
-void dns_nodes_refresh(struct dns_nodes *m, const struct lookup_map *map, kith_time now_us)
+void dns_nodes_refresh(struct dns_nodes *nodes, const struct lookup_map *map, kith_time now_us)
 {
     uint64_t index = lookup_get(&map->words[LOOKUP_AT_INDEX]);
 
-    if (m->built &&
-        (now_us < m->next_us || (m->generation == map->generation && m->index == index)))
+    if (nodes->built && (now_us < nodes->next_rebuild_us ||
+                         (nodes->generation == map->generation && nodes->index == index)))
         return;
     kith_time begun_us = clock_now_us();
 
-    rebuild_index(m, map);
-    m->built = true;
-    m->generation = map->generation;
-    m->index = index; /* read before the rebuild, so a concurrent change causes another */
-    kith_time took_us = COST_FACTOR * (clock_now_us() - begun_us);
+    rebuild_index(nodes, map);
+    nodes->built = true;
+    nodes->generation = map->generation;
+    nodes->index = index; /* read before the rebuild, so a concurrent change causes another */
+    kith_time pause_us = COST_FACTOR * (clock_now_us() - begun_us);
 
-    m->next_us = now_us + (took_us > NODES_FRESH_US ? took_us : NODES_FRESH_US);
+    nodes->next_rebuild_us = now_us + (pause_us > NODES_FRESH_US ? pause_us : NODES_FRESH_US);
 }
 
 /* ---- lookups ---- */
@@ -165,10 +165,10 @@ static size_t prefer_alive(const struct lookup_member **list, size_t n)
     return living ? living : n;
 }
 
-bool dns_nodes_below(const struct dns_nodes *m, struct bytes name)
+bool dns_nodes_has_suffix(const struct dns_nodes *nodes, struct bytes name)
 {
-    for (size_t i = 0; i < m->n && m->dotted; i++) {
-        struct bytes other = m->items[i].name;
+    for (size_t i = 0; i < nodes->n && nodes->dotted; i++) {
+        struct bytes other = nodes->items[i].name;
         size_t before = other.len > name.len ? other.len - name.len : 0;
 
         if (before > 1 && other.data[before - 1] == '.' &&
@@ -187,15 +187,15 @@ static bool has_same_prefix(const struct in6_addr *a, const struct in6_addr *b, 
 }
 
 /* Returns the position of the first address that is not less than `addr`. */
-static size_t address_lower_bound(const struct dns_nodes *m, int family,
+static size_t address_lower_bound(const struct dns_nodes *nodes, int family,
                                   const struct in6_addr *addr)
 {
-    size_t low = 0, high = m->addrs_n;
+    size_t low = 0, high = nodes->addrs_n;
 
     while (low < high) {
         size_t middle = (low + high) / 2;
 
-        if (compare_addresses(family, addr, &m->addrs[middle]) > 0)
+        if (compare_addresses(family, addr, &nodes->addrs[middle]) > 0)
             low = middle + 1;
         else
             high = middle;
@@ -203,45 +203,47 @@ static size_t address_lower_bound(const struct dns_nodes *m, int family,
     return low;
 }
 
-bool dns_nodes_within(const struct dns_nodes *m, int family, const struct in6_addr *addr,
-                      unsigned bits)
+bool dns_nodes_has_network(const struct dns_nodes *nodes, int family, const struct in6_addr *addr,
+                           unsigned bits)
 {
-    size_t at = address_lower_bound(m, family, addr);
+    size_t at = address_lower_bound(nodes, family, addr);
 
-    return at < m->addrs_n && m->addrs[at].family == family &&
-           has_same_prefix(&m->addrs[at].addr, addr, bits);
+    return at < nodes->addrs_n && nodes->addrs[at].family == family &&
+           has_same_prefix(&nodes->addrs[at].addr, addr, bits);
 }
 
-size_t dns_nodes_named(const struct dns_nodes *m, struct bytes name,
-                       const struct lookup_member **ret, size_t max)
+size_t dns_nodes_find_by_name(const struct dns_nodes *nodes, struct bytes name,
+                              const struct lookup_member **ret, size_t max)
 {
-    size_t low = 0, high = m->n, n = 0;
+    size_t low = 0, high = nodes->n, n = 0;
 
     while (low < high) {
         size_t middle = (low + high) / 2;
 
-        if (compare_names(m->items[middle].name, name) < 0)
+        if (compare_names(nodes->items[middle].name, name) < 0)
             low = middle + 1;
         else
             high = middle;
     }
-    for (; low < m->n && n < max && compare_names(m->items[low].name, name) == 0; low++)
-        ret[n++] = &m->items[low];
+    for (; low < nodes->n && n < max && compare_names(nodes->items[low].name, name) == 0; low++)
+        ret[n++] = &nodes->items[low];
     return prefer_alive(ret, n);
 }
 
-size_t dns_nodes_at(const struct dns_nodes *m, int family, const struct in6_addr *addr,
-                    const struct lookup_member **ret, size_t max)
+size_t dns_nodes_find_by_addr(const struct dns_nodes *nodes, int family,
+                              const struct in6_addr *addr, const struct lookup_member **ret,
+                              size_t max)
 {
-    size_t low = address_lower_bound(m, family, addr), n = 0;
+    size_t low = address_lower_bound(nodes, family, addr), n = 0;
 
-    for (; low < m->addrs_n && n < max && compare_addresses(family, addr, &m->addrs[low]) == 0;
+    for (; low < nodes->addrs_n && n < max &&
+           compare_addresses(family, addr, &nodes->addrs[low]) == 0;
          low++)
-        ret[n++] = m->addrs[low].member;
+        ret[n++] = nodes->addrs[low].member;
     return prefer_alive(ret, n);
 }
 
-bool dns_nodes_is_partitioned(const struct dns_nodes *m)
+bool dns_nodes_is_partitioned(const struct dns_nodes *nodes)
 {
-    return m->not_alive > 0 && m->not_alive >= m->alive;
+    return nodes->not_alive > 0 && nodes->not_alive >= nodes->alive;
 }

@@ -17,25 +17,27 @@
 struct dns_nodes;
 
 struct dns_nodes *dns_nodes_new(void);
-void dns_nodes_free(struct dns_nodes *m); /* accepts NULL */
+void dns_nodes_free(struct dns_nodes *nodes); /* accepts NULL */
 
 /* Rebuilds the index if that is due. `map` must be open. */
-void dns_nodes_refresh(struct dns_nodes *m, const struct lookup_map *map, kith_time now_us);
+void dns_nodes_refresh(struct dns_nodes *nodes, const struct lookup_map *map, kith_time now_us);
 
-/* Finds up to `max` members by name (dns_nodes_at(): by address). Names and addresses get reused, so members that
- * left are omitted, and so are dead ones if a live one matches. Results are borrowed until the next refresh. */
-size_t dns_nodes_named(const struct dns_nodes *m, struct bytes name,
-                       const struct lookup_member **ret, size_t max);
+/* Finds up to `max` members by name (dns_nodes_find_by_addr(): by address). Names and addresses get reused, so
+ * members that left are omitted, and so are dead ones if a live one matches. Results are borrowed until the next
+ * refresh. */
+size_t dns_nodes_find_by_name(const struct dns_nodes *nodes, struct bytes name,
+                              const struct lookup_member **ret, size_t max);
 /* True if a member's name ends in ".NAME", which makes NAME an empty non-terminal (RFC 8020). */
-bool dns_nodes_below(const struct dns_nodes *m, struct bytes name);
-size_t dns_nodes_at(const struct dns_nodes *m, int family, const struct in6_addr *addr,
-                    const struct lookup_member **ret, size_t max);
+bool dns_nodes_has_suffix(const struct dns_nodes *nodes, struct bytes name);
+size_t dns_nodes_find_by_addr(const struct dns_nodes *nodes, int family,
+                              const struct in6_addr *addr, const struct lookup_member **ret,
+                              size_t max);
 
 /* True if a member's address has the prefix addr/bits. */
-bool dns_nodes_within(const struct dns_nodes *m, int family, const struct in6_addr *addr,
-                      unsigned bits);
+bool dns_nodes_has_network(const struct dns_nodes *nodes, int family, const struct in6_addr *addr,
+                           unsigned bits);
 
 /* True if at least half of the members that have not left are dead, through a partition or a mass failure. */
-bool dns_nodes_is_partitioned(const struct dns_nodes *m);
+bool dns_nodes_is_partitioned(const struct dns_nodes *nodes);
 
 #endif

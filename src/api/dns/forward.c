@@ -12,19 +12,19 @@
 #include <unistd.h>
 
 #define EVENTS_MAX 64
-#define LENGTH     2 /* size of the length prefix of a TCP message */
+#define PREFIX_LEN 2 /* size of the length prefix of a TCP message */
 
 struct pending_query {
     TAILQ_ENTRY(pending_query)
     link; /* in `waiting`, which is ordered by deadline, or in `done` */
     struct forward_client client;
-    uint8_t query[LENGTH + FORWARD_QUERY_MAX]; /* length prefix and query, as sent upstream */
-    size_t query_len, question_end;            /* excluding the prefix */
-    uint8_t id[2];                             /* the original query id */
+    uint8_t query[PREFIX_LEN + FORWARD_QUERY_MAX]; /* length prefix and query, as sent upstream */
+    size_t query_len, question_end;                /* excluding the prefix */
+    uint8_t id[2];                                 /* the original query id */
     int fd;
-    size_t first; /* index of the first server tried */
+    size_t first_server; /* index of the first server tried */
     unsigned tries;
-    kith_time until_us;
+    kith_time deadline_us;
     struct buf in;           /* the response; for TCP with its length prefix until it is complete */
     struct buf client_query; /* empty unless a substitute query is sent */
 };
@@ -33,12 +33,12 @@ TAILQ_HEAD(pending_list, pending_query);
 
 struct forward {
     struct forward_server servers[FORWARD_SERVERS_MAX];
-    size_t servers_n, first; /* `preferred`: the server that responded last is tried first */
+    size_t servers_n, preferred; /* `preferred`: the server that responded last is tried first */
     int epoll_fd;
     struct pending_list waiting, done;
     size_t waiting_n;
     struct pending_query *returned;
-    uint8_t in[DNS_MESSAGE];
+    uint8_t in[DNS_MESSAGE_MAX];
 };
 
 /* ---- setup and teardown ---- */
@@ -63,28 +63,28 @@ struct forward *forward_new(const char *const *servers, size_t n, struct buf *wh
     return f;
 }
 
-static void close_socket(struct pending_query *a)
+static void close_socket(struct pending_query *pq)
 {
-    if (a->fd >= 0)
-        close(a->fd);
-    a->fd = -1;
+    if (pq->fd >= 0)
+        close(pq->fd);
+    pq->fd = -1;
 }
 
-static void free_pending(struct pending_query *a)
+static void free_pending(struct pending_query *pq)
 {
-    if (!a)
+    if (!pq)
         return;
-    close_socket(a);
-    buf_deinit(&a->in);
-    buf_deinit(&a->client_query);
-    mem_free(a);
+    close_socket(pq);
+    buf_deinit(&pq->in);
+    buf_deinit(&pq->client_query);
+    mem_free(pq);
 }
 
 static void free_list(struct pending_list *list)
 {
-    for (struct pending_query *a; (a = TAILQ_FIRST(list)) != NULL;) {
-        TAILQ_REMOVE(list, a, link);
-        free_pending(a);
+    for (struct pending_query *pq; (pq = TAILQ_FIRST(list)) != NULL;) {
+        TAILQ_REMOVE(list, pq, link);
+        free_pending(pq);
     }
 }
 
@@ -101,63 +101,63 @@ void forward_free(struct forward *f)
 
 /* ---- sending ---- */
 
-static bool is_stream(const struct pending_query *a)
+static bool is_stream(const struct pending_query *pq)
 {
-    return a->client.stream != 0;
+    return pq->client.stream != 0;
 }
 
 static const struct forward_server *server_of(const struct forward *f,
-                                              const struct pending_query *a)
+                                              const struct pending_query *pq)
 {
-    const struct forward_servers *own = &a->client.servers;
-    size_t attempt = a->first + a->tries;
+    const struct forward_servers *own = &pq->client.servers;
+    size_t attempt = pq->first_server + pq->tries;
 
     return own->n ? &own->list[attempt % own->n] : &f->servers[attempt % f->servers_n];
 }
 
 /* Queries the next server on a new socket. Returns nonzero on failure. */
-static int send_attempt(struct forward *f, struct pending_query *a)
+static int send_attempt(struct forward *f, struct pending_query *pq)
 {
-    a->first = a->tries ? a->first : f->first;
-    const struct forward_server *s = server_of(f, a);
-    struct epoll_event event = {.events = is_stream(a) ? EPOLLOUT : EPOLLIN, .data.ptr = a};
+    pq->first_server = pq->tries ? pq->first_server : f->preferred;
+    const struct forward_server *s = server_of(f, pq);
+    struct epoll_event event = {.events = is_stream(pq) ? EPOLLOUT : EPOLLIN, .data.ptr = pq};
 
-    close_socket(a);
-    a->tries++;
-    buf_reset(&a->in);
-    if (getrandom(a->query + LENGTH, sizeof(a->id), 0) != sizeof(a->id))
+    close_socket(pq);
+    pq->tries++;
+    buf_reset(&pq->in);
+    if (getrandom(pq->query + PREFIX_LEN, sizeof(pq->id), 0) != sizeof(pq->id))
         return 1;
-    a->fd = socket(s->addr.ss_family,
-                   (is_stream(a) ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (a->fd < 0)
+    pq->fd = socket(s->addr.ss_family,
+                    (is_stream(pq) ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (pq->fd < 0)
         return 1;
-    if (connect(a->fd, (const struct sockaddr *)&s->addr, s->len) != 0 && errno != EINPROGRESS)
+    if (connect(pq->fd, (const struct sockaddr *)&s->addr, s->len) != 0 && errno != EINPROGRESS)
         return 1;
-    if (!is_stream(a) && send(a->fd, a->query + LENGTH, a->query_len, 0) < 0)
+    if (!is_stream(pq) && send(pq->fd, pq->query + PREFIX_LEN, pq->query_len, 0) < 0)
         return 1;
-    return epoll_ctl(f->epoll_fd, EPOLL_CTL_ADD, a->fd, &event);
+    return epoll_ctl(f->epoll_fd, EPOLL_CTL_ADD, pq->fd, &event);
 }
 
-static void finish_query(struct forward *f, struct pending_query *a)
+static void finish_query(struct forward *f, struct pending_query *pq)
 {
-    close_socket(a);
-    TAILQ_REMOVE(&f->waiting, a, link);
+    close_socket(pq);
+    TAILQ_REMOVE(&f->waiting, pq, link);
     f->waiting_n--;
-    TAILQ_INSERT_TAIL(&f->done, a, link);
+    TAILQ_INSERT_TAIL(&f->done, pq, link);
 }
 
 /* Tries the next server, or gives up after FORWARD_TRIES attempts. */
-static void try_next_server(struct forward *f, struct pending_query *a, kith_time now_us)
+static void try_next_server(struct forward *f, struct pending_query *pq, kith_time now_us)
 {
-    buf_reset(&a->in);
-    TAILQ_REMOVE(&f->waiting, a, link);
-    TAILQ_INSERT_TAIL(&f->waiting, a, link);
-    a->until_us = now_us + FORWARD_TRY_US;
-    while (a->tries < FORWARD_TRIES) {
-        if (send_attempt(f, a) == 0)
+    buf_reset(&pq->in);
+    TAILQ_REMOVE(&f->waiting, pq, link);
+    TAILQ_INSERT_TAIL(&f->waiting, pq, link);
+    pq->deadline_us = now_us + FORWARD_TRY_US;
+    while (pq->tries < FORWARD_TRIES) {
+        if (send_attempt(f, pq) == 0)
             return;
     }
-    finish_query(f, a);
+    finish_query(f, pq);
 }
 
 int forward_send(struct forward *f, const struct forward_client *client, struct bytes query,
@@ -174,20 +174,20 @@ int forward_resolve(struct forward *f, const struct forward_client *client, stru
     if (f->waiting_n == FORWARD_MAX || upstream.len > FORWARD_QUERY_MAX ||
         question_read(&q, upstream.data, upstream.len) != 0)
         return 1;
-    struct pending_query *a = mem_alloc(sizeof(*a));
+    struct pending_query *pq = mem_alloc(sizeof(*pq));
 
-    a->client = *client;
-    a->fd = -1;
-    a->query[0] = (uint8_t)(upstream.len >> 8);
-    a->query[1] = (uint8_t)upstream.len;
-    memcpy(a->query + LENGTH, upstream.data, upstream.len);
-    memcpy(a->id, upstream.data, sizeof(a->id));
-    a->query_len = upstream.len;
-    a->question_end = q.end;
-    buf_append(&a->client_query, query.data, query.len);
-    TAILQ_INSERT_TAIL(&f->waiting, a, link);
+    pq->client = *client;
+    pq->fd = -1;
+    pq->query[0] = (uint8_t)(upstream.len >> 8);
+    pq->query[1] = (uint8_t)upstream.len;
+    memcpy(pq->query + PREFIX_LEN, upstream.data, upstream.len);
+    memcpy(pq->id, upstream.data, sizeof(pq->id));
+    pq->query_len = upstream.len;
+    pq->question_end = q.end;
+    buf_append(&pq->client_query, query.data, query.len);
+    TAILQ_INSERT_TAIL(&f->waiting, pq, link);
     f->waiting_n++;
-    try_next_server(f, a, now_us);
+    try_next_server(f, pq, now_us);
     return 0;
 }
 
@@ -200,64 +200,66 @@ static bool is_bare_error(const uint8_t *message, size_t len)
 }
 
 /* True if the message has the query's id and echoes the question byte for byte, or is a bare error with that id. */
-static bool is_answer(const struct pending_query *a, const uint8_t *message, size_t len)
+static bool is_answer(const struct pending_query *pq, const uint8_t *message, size_t len)
 {
-    const uint8_t *query = a->query + LENGTH;
+    const uint8_t *query = pq->query + PREFIX_LEN;
 
     if (is_bare_error(message, len))
-        return memcmp(message, query, sizeof(a->id)) == 0 && message[2] & 0x80;
+        return memcmp(message, query, sizeof(pq->id)) == 0 && message[2] & 0x80;
 
-    return len >= a->question_end && memcmp(message, query, sizeof(a->id)) == 0 &&
+    return len >= pq->question_end && memcmp(message, query, sizeof(pq->id)) == 0 &&
            message[2] & 0x80 && memcmp(message + 4, query + 4, 2) == 0 &&
-           memcmp(message + DNS_HEADER, query + DNS_HEADER, a->question_end - DNS_HEADER) == 0;
+           memcmp(message + DNS_HEADER, query + DNS_HEADER, pq->question_end - DNS_HEADER) == 0;
 }
 
-static void receive_datagram(struct forward *f, struct pending_query *a, kith_time now_us)
+static void receive_datagram(struct forward *f, struct pending_query *pq, kith_time now_us)
 {
-    ssize_t len = recv(a->fd, f->in, sizeof(f->in), 0);
+    ssize_t len = recv(pq->fd, f->in, sizeof(f->in), 0);
 
     if (len < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     if (len < 0) { /* the server is unreachable */
-        try_next_server(f, a, now_us);
-    } else if (is_answer(a, f->in, (size_t)len)) {
-        f->first = a->first + a->tries - 1;
-        buf_append(&a->in, f->in, (size_t)len);
-        finish_query(f, a);
+        try_next_server(f, pq, now_us);
+    } else if (is_answer(pq, f->in, (size_t)len)) {
+        f->preferred = pq->first_server + pq->tries - 1;
+        buf_append(&pq->in, f->in, (size_t)len);
+        finish_query(f, pq);
     }
 }
 
-static void receive_stream(struct forward *f, struct pending_query *a, kith_time now_us)
+static void receive_stream(struct forward *f, struct pending_query *pq, kith_time now_us)
 {
-    ssize_t len = recv(a->fd, f->in, sizeof(f->in), 0);
+    ssize_t len = recv(pq->fd, f->in, sizeof(f->in), 0);
 
     if (len < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     if (len > 0)
-        buf_append(&a->in, f->in, (size_t)len);
-    size_t total_len =
-        a->in.len < LENGTH ? SIZE_MAX : LENGTH + (size_t)(a->in.data[0] << 8 | a->in.data[1]);
+        buf_append(&pq->in, f->in, (size_t)len);
+    size_t total_len = pq->in.len < PREFIX_LEN
+                           ? SIZE_MAX
+                           : PREFIX_LEN + (size_t)(pq->in.data[0] << 8 | pq->in.data[1]);
 
-    if (a->in.len >= total_len && is_answer(a, a->in.data + LENGTH, total_len - LENGTH)) {
-        memmove(a->in.data, a->in.data + LENGTH, total_len - LENGTH);
-        a->in.len = total_len - LENGTH;
-        f->first = a->first + a->tries - 1;
-        finish_query(f, a);
-    } else if (len <= 0 || a->in.len >= total_len) {
-        try_next_server(f, a, now_us);
+    if (pq->in.len >= total_len &&
+        is_answer(pq, pq->in.data + PREFIX_LEN, total_len - PREFIX_LEN)) {
+        memmove(pq->in.data, pq->in.data + PREFIX_LEN, total_len - PREFIX_LEN);
+        pq->in.len = total_len - PREFIX_LEN;
+        f->preferred = pq->first_server + pq->tries - 1;
+        finish_query(f, pq);
+    } else if (len <= 0 || pq->in.len >= total_len) {
+        try_next_server(f, pq, now_us);
     }
 }
 
 /* Called when connect() has succeeded or failed. The query is small enough for one send(). */
-static void send_stream(struct forward *f, struct pending_query *a, kith_time now_us)
+static void send_stream(struct forward *f, struct pending_query *pq, kith_time now_us)
 {
-    struct epoll_event event = {.events = EPOLLIN, .data.ptr = a};
-    size_t len = LENGTH + a->query_len;
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = pq};
+    size_t len = PREFIX_LEN + pq->query_len;
 
-    if (send(a->fd, a->query, len, MSG_NOSIGNAL) == (ssize_t)len &&
-        epoll_ctl(f->epoll_fd, EPOLL_CTL_MOD, a->fd, &event) == 0)
+    if (send(pq->fd, pq->query, len, MSG_NOSIGNAL) == (ssize_t)len &&
+        epoll_ctl(f->epoll_fd, EPOLL_CTL_MOD, pq->fd, &event) == 0)
         return;
-    try_next_server(f, a, now_us);
+    try_next_server(f, pq, now_us);
 }
 
 int forward_fd(const struct forward *f)
@@ -267,9 +269,9 @@ int forward_fd(const struct forward *f)
 
 kith_time forward_deadline(const struct forward *f)
 {
-    const struct pending_query *a = TAILQ_FIRST(&f->waiting);
+    const struct pending_query *pq = TAILQ_FIRST(&f->waiting);
 
-    return a ? a->until_us : KITH_NEVER;
+    return pq ? pq->deadline_us : KITH_NEVER;
 }
 
 void forward_run(struct forward *f, kith_time now_us)
@@ -278,39 +280,40 @@ void forward_run(struct forward *f, kith_time now_us)
     int n = epoll_wait(f->epoll_fd, events, EVENTS_MAX, 0);
 
     for (int i = 0; i < n; i++) {
-        struct pending_query *a = events[i].data.ptr;
+        struct pending_query *pq = events[i].data.ptr;
 
-        if (!is_stream(a))
-            receive_datagram(f, a, now_us);
+        if (!is_stream(pq))
+            receive_datagram(f, pq, now_us);
         else if (events[i].events & EPOLLOUT)
-            send_stream(f, a, now_us);
+            send_stream(f, pq, now_us);
         else
-            receive_stream(f, a, now_us);
+            receive_stream(f, pq, now_us);
     }
-    for (struct pending_query *a; (a = TAILQ_FIRST(&f->waiting)) != NULL && a->until_us <= now_us;)
-        try_next_server(f, a, now_us);
+    for (struct pending_query *pq;
+         (pq = TAILQ_FIRST(&f->waiting)) != NULL && pq->deadline_us <= now_us;)
+        try_next_server(f, pq, now_us);
 }
 
 bool forward_next_done(struct forward *f, struct forward_done *ret)
 {
-    struct pending_query *a = TAILQ_FIRST(&f->done);
+    struct pending_query *pq = TAILQ_FIRST(&f->done);
 
     free_pending(f->returned);
-    f->returned = a;
-    if (!a)
+    f->returned = pq;
+    if (!pq)
         return false;
-    TAILQ_REMOVE(&f->done, a, link);
-    memcpy(a->query + LENGTH, a->id, sizeof(a->id));
-    if (a->in.len) {
-        memcpy(a->in.data, a->id, sizeof(a->id));
-        a->in.data[2] &= (uint8_t) ~(DNS_AA >> 8); /* this server is not authoritative */
-        a->in.data[3] |= DNS_RA;
+    TAILQ_REMOVE(&f->done, pq, link);
+    memcpy(pq->query + PREFIX_LEN, pq->id, sizeof(pq->id));
+    if (pq->in.len) {
+        memcpy(pq->in.data, pq->id, sizeof(pq->id));
+        pq->in.data[2] &= (uint8_t) ~(DNS_AA >> 8); /* this server is not authoritative */
+        pq->in.data[3] |= DNS_RA;
     }
-    *ret = (struct forward_done){.client = &a->client,
-                                 .query = bytes_of(a->query + LENGTH, a->query_len),
-                                 .answer = buf_bytes(&a->in),
-                                 .substituted = a->client_query.len > 0};
+    *ret = (struct forward_done){.client = &pq->client,
+                                 .query = bytes_of(pq->query + PREFIX_LEN, pq->query_len),
+                                 .answer = buf_bytes(&pq->in),
+                                 .substituted = pq->client_query.len > 0};
     if (ret->substituted)
-        ret->query = buf_bytes(&a->client_query);
+        ret->query = buf_bytes(&pq->client_query);
     return true;
 }

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SPACE "default"
+#define DEFAULT_NAMESPACE "default"
 
 static bool read_query(const struct lookup_map *map, struct bytes name, struct arena *mem,
                        struct prepared_query *ret)
@@ -28,12 +28,12 @@ static bool read_query(const struct lookup_map *map, struct bytes name, struct a
 static bool find_query(const struct lookup_map *map, struct bytes name, struct arena *mem,
                        struct prepared_query *ret)
 {
-    struct bytes marked =
+    struct bytes row_name =
         bytes_str(arena_printf(mem, LOOKUP_QUERY_MARK BYTES_FMT, BYTES_ARG(name)));
 
-    for (size_t len = marked.len; len > 0; len--) {
-        if (len <= LOOKUP_NAME_MAX && read_query(map, bytes_of(marked.data, len), mem, ret) &&
-            (len == marked.len || ret->template))
+    for (size_t len = row_name.len; len > 0; len--) {
+        if (len <= LOOKUP_NAME_MAX && read_query(map, bytes_of(row_name.data, len), mem, ret) &&
+            (len == row_name.len || ret->template))
             return true;
     }
     return false;
@@ -63,7 +63,7 @@ static void add_endpoint(struct query_run *run, const struct lookup_endpoint *e,
     if (run->type == DNS_SRV)
         records_add_srv(run->draft, run->domain, run->query->near || run->config->near, &target);
     else if (target.family == AF_UNSPEC && !run->alias.len)
-        (void)records_text_name(&run->alias, target.addr);
+        (void)records_parse_name(&run->alias, target.addr);
     else if (target.family == (run->type == DNS_AAAA ? AF_INET6 : AF_INET))
         (void)answers_add_address(run->draft, target.family, literal);
 }
@@ -75,7 +75,7 @@ static uint32_t add_service_records(struct query_run *run, const struct lookup_m
     struct lookup_service s;
     uint32_t n = 0;
 
-    if (lookup_read_service(map, bytes_str(SPACE), service, mem, &s) != 0)
+    if (lookup_read_service(map, bytes_str(DEFAULT_NAMESPACE), service, mem, &s) != 0)
         return 0;
     for (uint32_t i = 0; i < s.endpoints_n && n < ZONE_ENDPOINTS_MAX; i++) {
         const struct lookup_endpoint *e = &s.endpoints[i];

@@ -6,10 +6,10 @@
 #include <string.h>
 
 /* Approximate space needed below a domain for TAG.NAME.service. */
-#define BELOW_MAX    (4 + 2 * (DNS_LABEL_MAX + 1))
-#define REVERSE_4    4 /* labels before in-addr.arpa */
-#define REVERSE_6    32
-#define HEX_PER_BYTE 2
+#define SUBDOMAIN_BYTES (4 + 2 * (DNS_LABEL_MAX + 1))
+#define REVERSE_4       4 /* labels before in-addr.arpa */
+#define REVERSE_6       32
+#define HEX_PER_BYTE    2
 
 static const uint8_t in_addr_arpa[] = "\7in-addr\4arpa";
 static const uint8_t ip6_arpa[] = "\3ip6\4arpa";
@@ -67,7 +67,7 @@ int domain_read(struct domain *ret, const char *text)
     size_t len = has_good_labels(text) ? name_from_text(name, text) : 0;
 
     *ret = (struct domain){0};
-    if (len == 0 || len > DNS_NAME_MAX - BELOW_MAX)
+    if (len == 0 || len > DNS_NAME_MAX - SUBDOMAIN_BYTES)
         return 1;
     ret->len = (uint8_t)len;
     for (size_t i = 0; i < len; i++) /* length bytes are below 'A', so they stay unchanged */
@@ -86,7 +86,7 @@ static int labels_before(const struct question *q, const uint8_t *name, size_t l
     if (memcmp(q->lower + from, name, len) != 0)
         return -1;
     for (int i = q->labels; i >= 0; i--) {
-        if (q->at[i] == from)
+        if (q->label_at[i] == from)
             return i;
     }
     return -1;
@@ -106,11 +106,11 @@ static bool label_equals(struct query_name_text t, const char *what)
 }
 
 /* 8 or 32 hexadecimal digits. */
-static enum query_name_kind read_hex(struct query_name *a, struct query_name_text t)
+static enum query_name_kind read_hex(struct query_name *qn, struct query_name_text t)
 {
     size_t bytes = t.len / HEX_PER_BYTE;
 
-    if (t.len % HEX_PER_BYTE || (bytes != sizeof(struct in_addr) && bytes != sizeof(a->addr)))
+    if (t.len % HEX_PER_BYTE || (bytes != sizeof(struct in_addr) && bytes != sizeof(qn->addr)))
         return QUERY_NAME_INVALID;
     for (size_t i = 0; i < bytes; i++) {
         int high = ascii_lower_hex_value(t.text[2 * i]),
@@ -118,30 +118,31 @@ static enum query_name_kind read_hex(struct query_name *a, struct query_name_tex
 
         if (high < 0 || low < 0)
             return QUERY_NAME_INVALID;
-        a->addr.s6_addr[i] = (uint8_t)(high << 4 | low);
+        qn->addr.s6_addr[i] = (uint8_t)(high << 4 | low);
     }
-    a->family = bytes == sizeof(a->addr) ? AF_INET6 : AF_INET;
+    qn->family = bytes == sizeof(qn->addr) ? AF_INET6 : AF_INET;
     return QUERY_NAME_ADDRESS;
 }
 
-static enum query_name_kind read_service(struct query_name *a, const struct question *q, int before)
+static enum query_name_kind read_service(struct query_name *qn, const struct question *q,
+                                         int before)
 {
     struct query_name_text first = get_label(q, 0), second = get_label(q, 1);
 
     if (before == 2) {
-        a->name = first;
+        qn->name = first;
         return QUERY_NAME_SERVICE;
     }
     if (before != 3)
         return QUERY_NAME_INVALID;
-    a->name = second;
-    a->tag = first;
+    qn->name = second;
+    qn->tag = first;
     if (first.len > 1 && second.len > 1 && first.text[0] == '_' && second.text[0] == '_') {
-        a->name = (struct query_name_text){first.text + 1, first.len - 1};
-        a->tag = (struct query_name_text){second.text + 1, second.len - 1};
-        a->tag_or_port = true;
-        if (label_equals(a->tag, "tcp") || label_equals(a->tag, "udp"))
-            a->tag.len = 0;
+        qn->name = (struct query_name_text){first.text + 1, first.len - 1};
+        qn->tag = (struct query_name_text){second.text + 1, second.len - 1};
+        qn->tag_or_port = true;
+        if (label_equals(qn->tag, "tcp") || label_equals(qn->tag, "udp"))
+            qn->tag.len = 0;
     }
     return QUERY_NAME_SERVICE;
 }
@@ -153,7 +154,7 @@ static bool is_directory(struct query_name_text t)
 }
 
 /* Parses a name whose first `before` labels end in CLUSTER, CLUSTER.dc or CLUSTER.peer. */
-static enum query_name_kind read_remote(struct query_name *a, const struct question *q, int before)
+static enum query_name_kind read_remote(struct query_name *qn, const struct question *q, int before)
 {
     struct query_name_text last = get_label(q, (unsigned)before - 1);
 
@@ -162,15 +163,15 @@ static enum query_name_kind read_remote(struct query_name *a, const struct quest
             return QUERY_NAME_DIRECTORY;
         last = get_label(q, (unsigned)before - 1);
     }
-    a->cluster = last;
+    qn->cluster = last;
     before--;
     if (before > 0 && !label_equals(get_label(q, (unsigned)before - 1), "service"))
         return QUERY_NAME_INVALID;
-    return before <= 1 ? QUERY_NAME_CLUSTER : read_service(a, q, before);
+    return before <= 1 ? QUERY_NAME_CLUSTER : read_service(qn, q, before);
 }
 
 /* `before` is the number of labels that precede the domain. */
-static enum query_name_kind read_in_domain(struct query_name *a, const struct question *q,
+static enum query_name_kind read_in_domain(struct query_name *qn, const struct question *q,
                                            int before, const char *datacenter)
 {
     if (before == 0)
@@ -183,23 +184,23 @@ static enum query_name_kind read_in_domain(struct query_name *a, const struct qu
          query = label_equals(directory, "query");
 
     if (!is_directory(directory) && !label_equals(directory, "ns"))
-        return read_remote(a, q, before);
+        return read_remote(qn, q, before);
 
     if (before == 1)
         return is_directory(directory) ? QUERY_NAME_DIRECTORY : QUERY_NAME_SERVER;
     if (label_equals(directory, "service"))
-        return read_service(a, q, before);
+        return read_service(qn, q, before);
     if (label_equals(directory, "mesh") && before == 2) {
-        a->name = get_label(q, 0);
+        qn->name = get_label(q, 0);
         return QUERY_NAME_MESH;
     }
     if (!node && !query && (!addr || before != 2))
         return QUERY_NAME_INVALID;
-    a->name = get_label(q, 0);
+    qn->name = get_label(q, 0);
     if (addr)
-        return read_hex(a, a->name);
+        return read_hex(qn, qn->name);
     /* All labels before "node" or "query". */
-    a->name.len = (size_t)(q->at[before - 1] - q->at[0] - 1);
+    qn->name.len = (size_t)(q->label_at[before - 1] - q->label_at[0] - 1);
     return node ? QUERY_NAME_NODE : QUERY_NAME_QUERY;
 }
 
@@ -227,61 +228,61 @@ static bool read_octet(struct query_name_text t, uint8_t *ret)
 }
 
 /* Reads the first `n` octets of an address, whose labels are in reverse order. */
-static bool read_reverse_4(struct query_name *a, const struct question *q, unsigned n)
+static bool read_reverse_4(struct query_name *qn, const struct question *q, unsigned n)
 {
-    a->family = AF_INET;
-    a->bits = 8 * n;
+    qn->family = AF_INET;
+    qn->bits = 8 * n;
     for (unsigned i = 0; i < n; i++) {
-        if (!read_octet(get_label(q, n - 1 - i), &a->addr.s6_addr[i]))
+        if (!read_octet(get_label(q, n - 1 - i), &qn->addr.s6_addr[i]))
             return false;
     }
     return true;
 }
 
-static bool read_reverse_6(struct query_name *a, const struct question *q, unsigned n)
+static bool read_reverse_6(struct query_name *qn, const struct question *q, unsigned n)
 {
-    a->family = AF_INET6;
-    a->bits = 4 * n;
+    qn->family = AF_INET6;
+    qn->bits = 4 * n;
     for (unsigned i = 0; i < n; i++) {
         struct query_name_text t = get_label(q, n - 1 - i);
         int digit = t.len == 1 ? ascii_lower_hex_value(t.text[0]) : -1;
 
         if (digit < 0)
             return false;
-        a->addr.s6_addr[i / 2] |= (uint8_t)(i % 2 ? digit : digit << 4);
+        qn->addr.s6_addr[i / 2] |= (uint8_t)(i % 2 ? digit : digit << 4);
     }
     return true;
 }
 
 /* The reverse zone's apex is unknown. Use the name itself or, for a complete address, its parent. */
-static enum query_name_kind classify_reverse(struct query_name *a, const struct question *q,
-                                             bool whole)
+static enum query_name_kind classify_reverse(struct query_name *qn, const struct question *q,
+                                             bool complete)
 {
-    a->domain_at = whole ? q->at[1] : 0;
-    return whole ? QUERY_NAME_REVERSE : QUERY_NAME_NETWORK;
+    qn->domain_at = complete ? q->label_at[1] : 0;
+    return complete ? QUERY_NAME_REVERSE : QUERY_NAME_NETWORK;
 }
 
 struct query_name query_name_parse(const struct question *q, const struct domain *domains,
                                    unsigned domains_n)
 {
-    struct query_name a = {.kind = QUERY_NAME_EXTERNAL};
+    struct query_name qn = {.kind = QUERY_NAME_EXTERNAL};
 
     for (unsigned i = 0; i < domains_n; i++) {
         int before = labels_before(q, domains[i].name, domains[i].len);
 
         if (before < 0)
             continue;
-        a.domain = i;
-        a.domain_at = q->at[before];
-        a.kind = read_in_domain(&a, q, before, domains[i].datacenter);
-        return a;
+        qn.domain = i;
+        qn.domain_at = q->label_at[before];
+        qn.kind = read_in_domain(&qn, q, before, domains[i].datacenter);
+        return qn;
     }
-    int four = labels_before(q, in_addr_arpa, sizeof(in_addr_arpa));
-    int six = labels_before(q, ip6_arpa, sizeof(ip6_arpa));
+    int v4_labels = labels_before(q, in_addr_arpa, sizeof(in_addr_arpa));
+    int v6_labels = labels_before(q, ip6_arpa, sizeof(ip6_arpa));
 
-    if (four > 0 && four <= REVERSE_4 && read_reverse_4(&a, q, (unsigned)four))
-        a.kind = classify_reverse(&a, q, four == REVERSE_4);
-    if (six > 0 && six <= REVERSE_6 && read_reverse_6(&a, q, (unsigned)six))
-        a.kind = classify_reverse(&a, q, six == REVERSE_6);
-    return a;
+    if (v4_labels > 0 && v4_labels <= REVERSE_4 && read_reverse_4(&qn, q, (unsigned)v4_labels))
+        qn.kind = classify_reverse(&qn, q, v4_labels == REVERSE_4);
+    if (v6_labels > 0 && v6_labels <= REVERSE_6 && read_reverse_6(&qn, q, (unsigned)v6_labels))
+        qn.kind = classify_reverse(&qn, q, v6_labels == REVERSE_6);
+    return qn;
 }

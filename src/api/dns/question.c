@@ -25,7 +25,7 @@ static size_t read_name(struct question *q, const uint8_t *message, size_t size)
             return 0;
         uint8_t label = message[from + len];
 
-        q->at[q->labels] = (uint8_t)len;
+        q->label_at[q->labels] = (uint8_t)len;
         q->lower[len++] = label;
         if (label == 0)
             break;

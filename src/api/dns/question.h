@@ -18,7 +18,7 @@
 #define DNS_LABELS_MAX        127
 #define DNS_UDP_PLAIN         512  /* UDP size that every client accepts */
 #define DNS_UDP_MAX           1232 /* Largest UDP response. Larger ones risk IP fragmentation. */
-#define DNS_MESSAGE           65535
+#define DNS_MESSAGE_MAX       65535
 #define DNS_EXTRA_RECORDS_MAX 16 /* after the question; a message with more is refused */
 
 enum dns_type {
@@ -68,10 +68,10 @@ struct question {
     uint8_t name_len, labels; /* 1 and 0 for the root */
     uint16_t udp_size; /* the client's UDP payload size, clamped to DNS_UDP_PLAIN..DNS_UDP_MAX */
     bool edns;
-    uint8_t version;                /* of EDNS */
-    bool dnssec_ok;                 /* the DO bit, which is only echoed (RFC 3225) */
-    uint8_t lower[DNS_NAME_MAX];    /* the name in wire format and lower case */
-    uint8_t at[DNS_LABELS_MAX + 1]; /* offset of each label in `lower`, then of the root */
+    uint8_t version;                      /* of EDNS */
+    bool dnssec_ok;                       /* the DO bit, which is only echoed (RFC 3225) */
+    uint8_t lower[DNS_NAME_MAX];          /* the name in wire format and lower case */
+    uint8_t label_at[DNS_LABELS_MAX + 1]; /* offset of each label in `lower`, then of the root */
 };
 
 enum question_problem {
@@ -87,8 +87,8 @@ int question_read(struct question *ret, const uint8_t *message, size_t size);
 /* Returns label `i` of the lower-case name, counted from the left. */
 static inline const char *question_label(const struct question *q, unsigned i, size_t *ret_len)
 {
-    *ret_len = q->lower[q->at[i]];
-    return (const char *)&q->lower[q->at[i] + 1];
+    *ret_len = q->lower[q->label_at[i]];
+    return (const char *)&q->lower[q->label_at[i] + 1];
 }
 
 #endif

@@ -10,9 +10,9 @@
 
 struct bucket {
     uint64_t network; /* 0: unused */
-    kith_time at_us;
-    uint32_t left; /* in thousandths */
-    uint32_t over; /* consecutive queries over the limit */
+    kith_time refilled_us;
+    uint32_t tokens;     /* in thousandths */
+    uint32_t over_limit; /* consecutive queries over the limit */
 };
 
 struct rate {
@@ -62,14 +62,14 @@ static uint64_t mix_hash(uint64_t h)
 static void refill_bucket(struct rate *r, struct bucket *b, kith_time now_us)
 {
     uint64_t capacity = r->per_second * ONE_TOKEN;
-    uint64_t passed_us = now_us > b->at_us ? (uint64_t)(now_us - b->at_us) : 0;
+    uint64_t passed_us = now_us > b->refilled_us ? (uint64_t)(now_us - b->refilled_us) : 0;
     uint64_t more =
         passed_us >= (uint64_t)KITH_SEC ? capacity : passed_us * r->per_second / ONE_TOKEN;
 
     if (more == 0)
         return; /* keep refilled_us, so that elapsed time accumulates */
-    b->left = (uint32_t)(b->left + more < capacity ? b->left + more : capacity);
-    b->at_us = now_us;
+    b->tokens = (uint32_t)(b->tokens + more < capacity ? b->tokens + more : capacity);
+    b->refilled_us = now_us;
 }
 
 enum rate_verdict rate_take(struct rate *r, const struct sockaddr *client, kith_time now_us)
@@ -78,13 +78,14 @@ enum rate_verdict rate_take(struct rate *r, const struct sockaddr *client, kith_
     struct bucket *b = &r->buckets[mix_hash(network ^ r->seed) % RATE_BUCKETS];
 
     if (b->network != network)
-        *b = (struct bucket){
-            .network = network, .at_us = now_us, .left = (uint32_t)(r->per_second * ONE_TOKEN)};
+        *b = (struct bucket){.network = network,
+                             .refilled_us = now_us,
+                             .tokens = (uint32_t)(r->per_second * ONE_TOKEN)};
     refill_bucket(r, b, now_us);
-    if (b->left >= ONE_TOKEN) {
-        b->left -= ONE_TOKEN;
-        b->over = 0;
+    if (b->tokens >= ONE_TOKEN) {
+        b->tokens -= ONE_TOKEN;
+        b->over_limit = 0;
         return RATE_PASS;
     }
-    return ++b->over % RATE_SLIP == 0 ? RATE_SLIPS : RATE_DROP;
+    return ++b->over_limit % RATE_SLIP == 0 ? RATE_TRUNCATE : RATE_DROP;
 }

@@ -17,7 +17,7 @@
 #define RATE_SLIP           2
 #define RATE_PER_SECOND_MAX 4000000 /* more than one thread can serve */
 
-enum rate_verdict { RATE_PASS, RATE_SLIPS, RATE_DROP };
+enum rate_verdict { RATE_PASS, RATE_TRUNCATE, RATE_DROP };
 
 struct rate;
 

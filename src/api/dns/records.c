@@ -12,8 +12,8 @@
 #define PRIORITY_FAR 64 /* for endpoints whose distance has not been measured */
 #define NEAR_SHIFT   8  /* Distances below 256 us share one priority. Each doubling adds one. */
 
-bool records_name_in(struct records_name *ret, const struct domain *domain, const char *text,
-                     size_t len, const char *parent)
+bool records_build_name(struct records_name *ret, const struct domain *domain, const char *text,
+                        size_t len, const char *parent)
 {
     size_t parent_len = parent ? strlen(parent) : 0;
 
@@ -46,18 +46,18 @@ int records_read_address(const char *text, uint8_t ret[sizeof(struct in6_addr)])
 }
 
 /* Builds HEX.addr.DOMAIN, which resolves without any lookup. */
-static bool address_name(struct records_name *ret, const struct domain *domain, int family,
-                         const uint8_t *addr)
+static bool build_address_name(struct records_name *ret, const struct domain *domain, int family,
+                               const uint8_t *addr)
 {
     char hex[HEX_MAX];
     size_t n = family == AF_INET6 ? sizeof(struct in6_addr) : sizeof(struct in_addr);
 
     for (size_t i = 0; i < n; i++)
         snprintf(hex + 2 * i, 3, "%02x", addr[i]);
-    return records_name_in(ret, domain, hex, 2 * n, "addr");
+    return records_build_name(ret, domain, hex, 2 * n, "addr");
 }
 
-bool records_text_name(struct records_name *ret, const char *text)
+bool records_parse_name(struct records_name *ret, const char *text)
 {
     ret->len = name_from_text(ret->bytes, text);
     return ret->len > 0;
@@ -81,8 +81,8 @@ void records_add_srv(struct answers_draft *draft, const struct domain *domain, b
 {
     struct records_name target;
     uint16_t weight = (uint16_t)(t->weight < UINT16_MAX ? t->weight : UINT16_MAX);
-    bool good = t->family == AF_UNSPEC ? records_text_name(&target, t->addr)
-                                       : address_name(&target, domain, t->family, t->literal);
+    bool good = t->family == AF_UNSPEC ? records_parse_name(&target, t->addr)
+                                       : build_address_name(&target, domain, t->family, t->literal);
 
     if (good && t->port)
         answers_add_srv(draft, priority_of(near, t->distance_us), weight, t->port,

@@ -11,11 +11,11 @@ struct records_name { /* wire format */
 
 /* Builds TEXT.PARENT.DOMAIN. `text` may have several labels, and `parent` may be NULL. Returns false if the name is
  * too long or invalid. */
-bool records_name_in(struct records_name *ret, const struct domain *domain, const char *text,
-                     size_t len, const char *parent);
+bool records_build_name(struct records_name *ret, const struct domain *domain, const char *text,
+                        size_t len, const char *parent);
 struct bytes records_name_bytes(const struct records_name *n);
 /* Parses a dotted name. Returns false for an invalid name or the root. */
-bool records_text_name(struct records_name *ret, const char *text);
+bool records_parse_name(struct records_name *ret, const char *text);
 /* Parses an IP address. Returns AF_INET, AF_INET6, or AF_UNSPEC for anything else, such as a host name. */
 int records_read_address(const char *text, uint8_t ret[sizeof(struct in6_addr)]);
 

@@ -10,14 +10,14 @@
 
 struct responder {
     const struct respond_config *config;
-    struct mapper *held;
+    struct mapper *mapper;
     struct dns_nodes *nodes;
     struct answer_cache *cache;
     struct answers *soas[QUERY_NAME_DOMAINS_MAX];
     uint32_t serials[QUERY_NAME_DOMAINS_MAX];
     uint32_t rotation;
     /* valid from responder_begin() to responder_end() */
-    struct mapper_ref use;
+    struct mapper_ref mapping;
     bool readable, stale;
     kith_time now_us;
     uint8_t upstream_query[UPSTREAM_QUERY_MAX]; /* for RESPOND_RESOLVE */
@@ -32,7 +32,7 @@ struct responder *responder_new(const struct respond_config *config)
 
     r->config = config;
     buf_printf(&path, "%s/" LOOKUP_FILE_NAME, config->lookups);
-    r->held = mapper_new(buf_cstr(&path));
+    r->mapper = mapper_new(buf_cstr(&path));
     buf_deinit(&path);
     r->nodes = dns_nodes_new();
     r->cache = answer_cache_new(config->seed);
@@ -45,7 +45,7 @@ void responder_free(struct responder *r)
         return;
     answer_cache_free(r->cache);
     dns_nodes_free(r->nodes);
-    mapper_free(r->held);
+    mapper_free(r->mapper);
     for (size_t i = 0; i < QUERY_NAME_DOMAINS_MAX; i++)
         mem_free(r->soas[i]);
     mem_free(r);
@@ -54,18 +54,18 @@ void responder_free(struct responder *r)
 void responder_begin(struct responder *r, kith_time now_us)
 {
     r->now_us = now_us;
-    r->readable = mapper_enter(r->held, /* hash= */ 0, &r->use) == 0;
+    r->readable = mapper_enter(r->mapper, /* hash= */ 0, &r->mapping) == 0;
     r->stale = false;
     if (!r->readable)
         return;
-    dns_nodes_refresh(r->nodes, r->use.map, now_us);
-    r->stale = r->use.age_us > RESPOND_STALE_US || dns_nodes_is_partitioned(r->nodes);
+    dns_nodes_refresh(r->nodes, r->mapping.map, now_us);
+    r->stale = r->mapping.age_us > RESPOND_STALE_US || dns_nodes_is_partitioned(r->nodes);
 }
 
 void responder_end(struct responder *r)
 {
     if (r->readable)
-        mapper_leave(r->held, &r->use);
+        mapper_leave(r->mapper, &r->mapping);
     r->readable = false;
 }
 
@@ -95,17 +95,17 @@ static size_t write_error(struct responder *r, const struct question *q, enum dn
 
 static const struct answers *soa_of(struct responder *r, unsigned domain)
 {
-    uint32_t serial = (uint32_t)lookup_get(&r->use.map->words[LOOKUP_AT_INDEX]);
+    uint32_t serial = (uint32_t)lookup_get(&r->mapping.map->words[LOOKUP_AT_INDEX]);
 
     if (!r->soas[domain] || r->serials[domain] != serial) {
         mem_free(r->soas[domain]);
-        r->soas[domain] = zone_soa(&r->config->zone, domain, serial);
+        r->soas[domain] = zone_build_soa(&r->config->zone, domain, serial);
         r->serials[domain] = serial;
     }
     return r->soas[domain];
 }
 
-struct found {
+struct found_records {
     enum dns_rcode rcode;
     struct answers *answers; /* NULL or empty: a negative answer */
     bool in_zone;            /* the next two fields are valid */
@@ -113,14 +113,14 @@ struct found {
     uint8_t domain_at;
 };
 
-static size_t write_found(struct responder *r, const struct question *q, const struct found *f,
-                          bool tcp, uint8_t *out)
+static size_t write_found(struct responder *r, const struct question *q,
+                          const struct found_records *f, bool tcp, uint8_t *out)
 {
     bool has_records = f->answers && f->answers->records_n;
     struct answer_options opts = {
         .rcode = f->rcode,
         .flags = DNS_AA,
-        .max_len = tcp ? DNS_MESSAGE : q->udp_size,
+        .max_len = tcp ? DNS_MESSAGE_MAX : q->udp_size,
         .ede = r->stale ? ANSWER_EDE_STALE : NO_EDE,
         .ttl_max_s = r->stale ? RESPOND_STALE_TTL_S : UINT32_MAX,
         .authority = has_records || !f->in_zone ? NULL : soa_of(r, f->domain),
@@ -132,24 +132,24 @@ static size_t write_found(struct responder *r, const struct question *q, const s
     return write_answer(r, q, f->answers, &opts, out);
 }
 
-static bool is_meta(uint16_t type)
+static bool is_meta_type(uint16_t type)
 {
     return (type >= DNS_META_FIRST && type <= DNS_META_LAST) || type == DNS_OPT || type == 0;
 }
 
 /* Returns 0, or an enum zone_result. Fills in `f` in both cases. */
 static int lookup_in_zone(struct responder *r, const struct question *q,
-                          const struct query_name *qname, struct found *f,
+                          const struct query_name *qname, struct found_records *f,
                           struct zone_answer *found)
 {
     int problem =
-        zone_lookup(found, &r->config->zone, r->use.map, r->nodes, q, qname, r->rotation++);
+        zone_lookup(found, &r->config->zone, r->mapping.map, r->nodes, q, qname, r->rotation++);
 
-    *f = (struct found){.rcode = problem == ZONE_ABSENT ? DNS_NXDOMAIN : DNS_NOERROR,
-                        .answers = problem ? NULL : found->answers,
-                        .in_zone = true,
-                        .domain = qname->domain,
-                        .domain_at = qname->domain_at};
+    *f = (struct found_records){.rcode = problem == ZONE_ABSENT ? DNS_NXDOMAIN : DNS_NOERROR,
+                                .answers = problem ? NULL : found->answers,
+                                .in_zone = true,
+                                .domain = qname->domain,
+                                .domain_at = qname->domain_at};
     r->counts.built++;
     return problem;
 }
@@ -166,7 +166,7 @@ static enum respond_verdict answer_uncached(struct responder *r, const struct qu
     const struct zone_config *zone = &r->config->zone;
     struct query_name qname = query_name_parse(q, zone->domains, zone->domains_n);
     struct zone_answer found = {0};
-    struct found f = {0};
+    struct found_records f = {0};
     bool may_forward = r->config->forwards && q->flags & DNS_RD;
     int problem = ZONE_ABSENT;
 
@@ -192,8 +192,8 @@ static enum respond_verdict answer_uncached(struct responder *r, const struct qu
     if (resolves)
         r->upstream_len =
             upstream_build_query(r->upstream_query, q, bytes_of(found.alias, found.alias_len));
-    if (!problem && !resolves && found.word)
-        (void)answer_cache_put(r->cache, q, r->use.map, &found, &qname, r->now_us);
+    if (!problem && !resolves && found.watch_word)
+        (void)answer_cache_put(r->cache, q, r->mapping.map, &found, &qname, r->now_us);
     else
         mem_free(found.answers);
     if (resolves)
@@ -204,16 +204,16 @@ static enum respond_verdict answer_uncached(struct responder *r, const struct qu
 static enum respond_verdict answer_question(struct responder *r, const struct question *q, bool tcp,
                                             uint8_t *out, size_t *ret_len)
 {
-    struct cached *known =
-        r->readable ? answer_cache_find(r->cache, q, r->use.map, r->now_us) : NULL;
+    struct cached_answer *hit =
+        r->readable ? answer_cache_find(r->cache, q, r->mapping.map, r->now_us) : NULL;
 
-    if (!known)
+    if (!hit)
         return answer_uncached(r, q, tcp, out, ret_len);
     r->counts.cached++;
-    struct found f = {.answers = known->answers,
-                      .in_zone = true,
-                      .domain = known->domain,
-                      .domain_at = known->domain_at};
+    struct found_records f = {.answers = hit->answers,
+                              .in_zone = true,
+                              .domain = hit->domain,
+                              .domain_at = hit->domain_at};
 
     *ret_len = write_found(r, q, &f, tcp, out);
     return RESPOND_ANSWER;
@@ -239,7 +239,7 @@ enum respond_verdict responder_answer(struct responder *r, const uint8_t *query,
     }
     if (q.version)
         *ret_len = write_error(r, &q, DNS_BADVERS, NO_EDE, out);
-    else if (is_meta(q.type))
+    else if (is_meta_type(q.type))
         *ret_len = write_error(r, &q, DNS_NOTIMP, NO_EDE, out);
     else if (q.class != DNS_IN && q.class != DNS_CLASS_ANY)
         *ret_len = write_error(r, &q, DNS_REFUSED, ANSWER_EDE_NOT_AUTHORITATIVE, out);
@@ -253,8 +253,8 @@ struct bytes responder_upstream_query(const struct responder *r)
     return bytes_of(r->upstream_query, r->upstream_len);
 }
 
-size_t responder_resolved(struct responder *r, struct bytes query, struct bytes upstream, bool tcp,
-                          uint8_t *out)
+size_t responder_on_upstream(struct responder *r, struct bytes query, struct bytes upstream,
+                             bool tcp, uint8_t *out)
 {
     const struct zone_config *zone = &r->config->zone;
     struct question q;
@@ -271,10 +271,10 @@ size_t responder_resolved(struct responder *r, struct bytes query, struct bytes 
 
     if (good)
         len = write_found(r, &q,
-                          &(struct found){.answers = answers,
-                                          .in_zone = true,
-                                          .domain = qname.domain,
-                                          .domain_at = qname.domain_at},
+                          &(struct found_records){.answers = answers,
+                                                  .in_zone = true,
+                                                  .domain = qname.domain,
+                                                  .domain_at = qname.domain_at},
                           tcp, out);
     else /* fall back to the CNAME, which the client may be able to resolve */
         (void)responder_answer(r, query.data, query.len, tcp, out, &len);
@@ -298,7 +298,7 @@ static size_t answer_empty(struct responder *r, const uint8_t *query, size_t siz
     return write_answer(r, &q, /* a= */ NULL, &opts, out);
 }
 
-size_t responder_slip(struct responder *r, const uint8_t *query, size_t size, uint8_t *out)
+size_t responder_truncate(struct responder *r, const uint8_t *query, size_t size, uint8_t *out)
 {
     return answer_empty(r, query, size, DNS_NOERROR, DNS_TC, out);
 }

@@ -48,24 +48,24 @@ enum respond_verdict {
     RESPOND_NOTHING, /* send no response */
     RESPOND_ANSWER,
     RESPOND_FORWARD, /* forward the query; if that fails, respond with responder_fail() */
-    /* Send responder_upstream_query() upstream, then respond with responder_resolved(). `out` holds a fallback
+    /* Send responder_upstream_query() upstream, then respond with responder_on_upstream(). `out` holds a fallback
      * response, in case that query cannot be sent. */
     RESPOND_RESOLVE,
 };
 
-/* `out` must hold DNS_UDP_MAX bytes, or DNS_MESSAGE for TCP. *ret_len receives the response's length. */
+/* `out` must hold DNS_UDP_MAX bytes, or DNS_MESSAGE_MAX for TCP. *ret_len receives the response's length. */
 enum respond_verdict responder_answer(struct responder *r, const uint8_t *query, size_t size,
                                       bool tcp, uint8_t *out, size_t *ret_len);
 
 /* Returns the upstream query for the most recent RESPOND_RESOLVE. */
 struct bytes responder_upstream_query(const struct responder *r);
 /* Builds the response to `query` from the upstream response, which is empty if none arrived. Returns its length. */
-size_t responder_resolved(struct responder *r, struct bytes query, struct bytes upstream, bool tcp,
-                          uint8_t *out);
+size_t responder_on_upstream(struct responder *r, struct bytes query, struct bytes upstream,
+                             bool tcp, uint8_t *out);
 
 /* Writes an empty response with TC, so that the client retries over TCP. Returns its length, or 0 for an invalid
  * query. */
-size_t responder_slip(struct responder *r, const uint8_t *query, size_t size, uint8_t *out);
+size_t responder_truncate(struct responder *r, const uint8_t *query, size_t size, uint8_t *out);
 /* Writes SERVFAIL after forwarding has failed. Returns its length, or 0 for an invalid query. */
 size_t responder_fail(struct responder *r, const uint8_t *query, size_t size, uint8_t *out);
 

@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define LENGTH     2 /* bytes of the length before each message */
+#define PREFIX_LEN 2 /* bytes of the length before each message */
 #define EVENTS_MAX 64
 
 enum kind { LISTENER, STREAM };
@@ -26,8 +26,8 @@ struct stream {
     enum kind kind; /* must be first, as in struct listener: tags the pointer in an epoll event */
     int fd;
     TAILQ_ENTRY(stream) link; /* in LRU order */
-    uint64_t number;
-    kith_time since_us; /* time of the last complete query, or of the accept */
+    uint64_t id;
+    kith_time idle_since_us; /* time of the last complete query, or of the accept */
     struct sockaddr_storage from;
     struct buf in, out; /* unanswered input, and pending output */
     size_t out_at;      /* bytes of `out` already sent */
@@ -43,9 +43,9 @@ struct streams {
     struct listener listeners[DNS_CONTEXT_ADDRESSES_MAX];
     size_t listeners_n;
     struct stream_list open, closed;
-    uint64_t number;
+    uint64_t last_id;
     struct dns_query current; /* the query being handled */
-    uint8_t answer[LENGTH + DNS_MESSAGE];
+    uint8_t answer[PREFIX_LEN + DNS_MESSAGE_MAX];
 };
 
 struct streams *streams_new(struct dns_context *ctx)
@@ -116,7 +116,7 @@ kith_time streams_deadline(const struct streams *s)
 {
     const struct stream *c = TAILQ_FIRST(&s->open);
 
-    return c ? c->since_us + STREAMS_IDLE_US : KITH_NEVER;
+    return c ? c->idle_since_us + STREAMS_IDLE_US : KITH_NEVER;
 }
 
 /* ---- one connection ---- */
@@ -160,7 +160,7 @@ static void queue_message(struct stream *c, const uint8_t *message, size_t len)
 
 static void forward_query(struct streams *s, struct stream *c, struct bytes query)
 {
-    struct forward_client client = {.fd = -1, .stream = c->number, .servers = s->current.servers};
+    struct forward_client client = {.fd = -1, .stream = c->id, .servers = s->current.servers};
     size_t len;
 
     if (forward_send(s->ctx->forward, &client, query, s->ctx->now_us) == 0) {
@@ -176,7 +176,7 @@ static void forward_query(struct streams *s, struct stream *c, struct bytes quer
 /* If the upstream query cannot be sent, responds with the fallback in s->answer. */
 static void resolve_upstream(struct streams *s, struct stream *c, struct bytes query, size_t len)
 {
-    struct forward_client client = {.fd = -1, .stream = c->number, .servers = s->current.servers};
+    struct forward_client client = {.fd = -1, .stream = c->id, .servers = s->current.servers};
 
     c->forwarding =
         forward_resolve(s->ctx->forward, &client, query,
@@ -192,7 +192,7 @@ static void answer_query(struct streams *s, struct stream *c, struct bytes query
     size_t len = 0;
 
     s->ctx->counts.tcp++;
-    c->since_us = s->ctx->now_us;
+    c->idle_since_us = s->ctx->now_us;
     TAILQ_REMOVE(&s->open, c, link);
     TAILQ_INSERT_TAIL(&s->open, c, link);
     s->current = (struct dns_query){.from = (struct sockaddr *)&c->from,
@@ -223,20 +223,20 @@ static void answer_all(struct streams *s, struct stream *c)
     kith_time begun_us = clock_now_us();
     unsigned n = 0;
 
-    while (!c->closed && !c->forwarding && c->out.len == 0 && c->in.len - at >= LENGTH) {
+    while (!c->closed && !c->forwarding && c->out.len == 0 && c->in.len - at >= PREFIX_LEN) {
         size_t len = (size_t)(c->in.data[at] << 8 | c->in.data[at + 1]);
 
         if (len > STREAMS_QUERY_MAX) {
             close_stream(s, c);
             return;
         }
-        if (c->in.len - at - LENGTH < len)
+        if (c->in.len - at - PREFIX_LEN < len)
             break;
-        answer_query(s, c, bytes_of(c->in.data + at + LENGTH, len));
+        answer_query(s, c, bytes_of(c->in.data + at + PREFIX_LEN, len));
         if (c->closed)
             return;
         flush_output(s, c);
-        at += LENGTH + len;
+        at += PREFIX_LEN + len;
         n++;
     }
     if (c->closed)
@@ -253,7 +253,7 @@ static void answer_all(struct streams *s, struct stream *c)
 
 static void read_queries(struct streams *s, struct stream *c)
 {
-    uint8_t chunk[LENGTH + STREAMS_QUERY_MAX];
+    uint8_t chunk[PREFIX_LEN + STREAMS_QUERY_MAX];
     ssize_t n = recv(c->fd, chunk, sizeof(chunk) > c->in.len ? sizeof(chunk) - c->in.len : 0, 0);
 
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
@@ -274,7 +274,7 @@ static void add_stream(struct streams *s, int fd)
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = c};
 
     *c = (struct stream){
-        .kind = STREAM, .fd = fd, .number = ++s->number, .since_us = s->ctx->now_us};
+        .kind = STREAM, .fd = fd, .id = ++s->last_id, .idle_since_us = s->ctx->now_us};
     (void)getpeername(fd, (struct sockaddr *)&c->from, &(socklen_t){sizeof(c->from)});
     TAILQ_INSERT_TAIL(&s->open, c, link);
     s->ctx->counts.streams++;
@@ -333,8 +333,8 @@ void streams_run(struct streams *s)
         else
             run_stream(s, events[i].data.ptr, events[i].events);
     }
-    for (struct stream *c;
-         (c = TAILQ_FIRST(&s->open)) != NULL && c->since_us + STREAMS_IDLE_US <= s->ctx->now_us;)
+    for (struct stream *c; (c = TAILQ_FIRST(&s->open)) != NULL &&
+                           c->idle_since_us + STREAMS_IDLE_US <= s->ctx->now_us;)
         close_stream(s, c);
     free_closed(s);
 }
@@ -343,7 +343,7 @@ void streams_send(struct streams *s, const struct forward_client *client, struct
 {
     struct stream *c = TAILQ_FIRST(&s->open);
 
-    while (c && c->number != client->stream)
+    while (c && c->id != client->stream)
         c = TAILQ_NEXT(c, link);
     if (!c)
         return;

@@ -14,7 +14,7 @@
 struct udp {
     struct dns_context *ctx;
     int fd;
-    struct sockaddr_storage own;
+    struct sockaddr_storage local_addr;
     bool wildcard;            /* bound to the wildcard address, so PKTINFO is enabled */
     struct dns_query current; /* the query being handled */
     struct mmsghdr in[UDP_BATCH], out[UDP_BATCH];
@@ -25,16 +25,16 @@ struct udp {
     uint8_t answer[UDP_BATCH][DNS_UDP_MAX];
 };
 
-static bool is_any(const struct sockaddr_storage *a)
+static bool is_wildcard(const struct sockaddr_storage *a)
 {
-    struct sockaddr_in6 six;
-    struct sockaddr_in four;
+    struct sockaddr_in6 v6;
+    struct sockaddr_in v4;
 
-    memcpy(&six, a, sizeof(six));
-    memcpy(&four, a, sizeof(four));
+    memcpy(&v6, a, sizeof(v6));
+    memcpy(&v4, a, sizeof(v4));
     if (a->ss_family == AF_INET6)
-        return IN6_IS_ADDR_UNSPECIFIED(&six.sin6_addr);
-    return four.sin_addr.s_addr == INADDR_ANY;
+        return IN6_IS_ADDR_UNSPECIFIED(&v6.sin6_addr);
+    return v4.sin_addr.s_addr == INADDR_ANY;
 }
 
 static void enable_pktinfo(struct udp *u, int family)
@@ -60,8 +60,9 @@ struct udp *udp_open(const char *address, struct dns_context *ctx, struct buf *w
     u->fd = fd;
     u->ctx = ctx;
     setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes));
-    if (getsockname(fd, (struct sockaddr *)&u->own, &len) == 0 && is_any(&u->own))
-        enable_pktinfo(u, u->own.ss_family);
+    if (getsockname(fd, (struct sockaddr *)&u->local_addr, &len) == 0 &&
+        is_wildcard(&u->local_addr))
+        enable_pktinfo(u, u->local_addr.ss_family);
     for (size_t i = 0; i < UDP_BATCH; i++) {
         u->in_iov[i] = (struct iovec){u->query[i], UDP_QUERY_MAX};
         u->in[i].msg_hdr =
@@ -88,18 +89,18 @@ int udp_fd(const struct udp *u)
 static void forget_interface(struct msghdr *h)
 {
     for (struct cmsghdr *c = CMSG_FIRSTHDR(h); c; c = CMSG_NXTHDR(h, c)) {
-        struct in_pktinfo four;
-        struct in6_pktinfo six;
+        struct in_pktinfo v4;
+        struct in6_pktinfo v6;
 
         if (c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_PKTINFO) {
-            memcpy(&four, CMSG_DATA(c), sizeof(four));
-            four.ipi_ifindex = 0;
-            memcpy(CMSG_DATA(c), &four, sizeof(four));
+            memcpy(&v4, CMSG_DATA(c), sizeof(v4));
+            v4.ipi_ifindex = 0;
+            memcpy(CMSG_DATA(c), &v4, sizeof(v4));
         } else if (c->cmsg_level == IPPROTO_IPV6 && c->cmsg_type == IPV6_PKTINFO) {
-            memcpy(&six, CMSG_DATA(c), sizeof(six));
-            if (!IN6_IS_ADDR_LINKLOCAL(&six.ipi6_addr))
-                six.ipi6_ifindex = 0;
-            memcpy(CMSG_DATA(c), &six, sizeof(six));
+            memcpy(&v6, CMSG_DATA(c), sizeof(v6));
+            if (!IN6_IS_ADDR_LINKLOCAL(&v6.ipi6_addr))
+                v6.ipi6_ifindex = 0;
+            memcpy(CMSG_DATA(c), &v6, sizeof(v6));
         }
     }
 }
@@ -161,18 +162,18 @@ static int resolve_upstream(struct udp *u, const struct msghdr *from, struct byt
 
 static enum rate_verdict check_rate_limit(struct udp *u, const struct sockaddr *from)
 {
-    struct dns_context *d = u->ctx;
+    struct dns_context *ctx = u->ctx;
 
-    if (!d->rate ||
-        (!d->limit_local && listen_is_same_host(from, (const struct sockaddr *)&u->own)))
+    if (!ctx->rate ||
+        (!ctx->limit_local && listen_is_same_host(from, (const struct sockaddr *)&u->local_addr)))
         return RATE_PASS;
-    return rate_take(d->rate, from, d->now_us);
+    return rate_take(ctx->rate, from, ctx->now_us);
 }
 
 /* Returns the response's length, or 0 if nothing is to be sent now. */
 static size_t answer_datagram(struct udp *u, size_t i, uint8_t *out)
 {
-    struct dns_context *d = u->ctx;
+    struct dns_context *ctx = u->ctx;
     const struct msghdr *from = &u->in[i].msg_hdr;
     size_t size = u->in[i].msg_len, len = 0;
 
@@ -180,18 +181,18 @@ static size_t answer_datagram(struct udp *u, size_t i, uint8_t *out)
         return 0;
     switch (check_rate_limit(u, from->msg_name)) {
     case RATE_DROP:
-        d->counts.dropped += 1;
+        ctx->counts.dropped += 1;
         return 0;
-    case RATE_SLIPS:
-        d->counts.slipped += 1;
-        return responder_slip(d->responder, u->query[i], size, out);
+    case RATE_TRUNCATE:
+        ctx->counts.slipped += 1;
+        return responder_truncate(ctx->responder, u->query[i], size, out);
     case RATE_PASS:
         break;
     }
     u->current.from = from->msg_name;
     u->current.message = bytes_of(u->query[i], size);
-    u->current.now_us = d->now_us;
-    switch (dns_containers_answer(d->containers, d->responder, &u->current, out, &len)) {
+    u->current.now_us = ctx->now_us;
+    switch (dns_containers_answer(ctx->containers, ctx->responder, &u->current, out, &len)) {
     case RESPOND_ANSWER:
         return len;
     case RESPOND_FORWARD:

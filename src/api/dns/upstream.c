@@ -36,7 +36,7 @@ static size_t skip_name(struct bytes message, size_t at)
 bool upstream_read(struct answers_draft *draft, const struct question *q, struct bytes answer,
                    uint32_t ttl_max_s)
 {
-    size_t wanted = q->type == DNS_AAAA ? 16 : 4;
+    size_t addr_len = q->type == DNS_AAAA ? 16 : 4;
     int family = q->type == DNS_AAAA ? AF_INET6 : AF_INET;
 
     if (answer.len < DNS_HEADER || (answer.data[2] & DNS_TC >> 8) ||
@@ -55,7 +55,7 @@ bool upstream_read(struct answers_draft *draft, const struct question *q, struct
         at += RECORD_HEAD;
         if (len > answer.len - at)
             return false;
-        if (read16(head) == q->type && read16(head + 2) == DNS_IN && len == wanted) {
+        if (read16(head) == q->type && read16(head + 2) == DNS_IN && len == addr_len) {
             answers_set_ttl(draft, ttl_s < ttl_max_s ? ttl_s : ttl_max_s);
             (void)answers_add_address(draft, family, answer.data + at);
         }

@@ -12,9 +12,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SPACE       "default"
-#define MEMBERS_MAX 16 /* per name or address in an answer */
-#define TEXTS_MAX   (8 + LOOKUP_TAGS_MAX)
+#define DEFAULT_NAMESPACE "default"
+#define MEMBERS_MAX       16 /* per name or address in an answer */
+#define TEXTS_MAX         (8 + LOOKUP_TAGS_MAX)
 
 /* ---- services ---- */
 
@@ -45,7 +45,8 @@ struct endpoint_copy {
 
 /* Returns the queried service's name in the lookup file: NAME, or NAME@CLUSTER for a service of another cluster. The
  * result points into the question or into `storage`. */
-static struct lookup_name zone_name(const struct query_name *qname, char storage[ZONE_NAME_MAX])
+static struct lookup_name to_lookup_name(const struct query_name *qname,
+                                         char storage[ZONE_NAME_MAX])
 {
     struct query_name_text name = qname->name;
 
@@ -60,11 +61,11 @@ static struct lookup_name zone_name(const struct query_name *qname, char storage
 
 /* True if the queried remote cluster is known, which means that the row @CLUSTER exists
  * (core/control/endpoints/remotes.h). */
-static bool zone_name_has_cluster(const struct lookup_map *map, const struct query_name *qname)
+static bool is_cluster_known(const struct lookup_map *map, const struct query_name *qname)
 {
     struct query_name bare = {.name = {"", 0}, .cluster = qname->cluster};
     char storage[ZONE_NAME_MAX];
-    struct lookup_name name = zone_name(&bare, storage);
+    struct lookup_name name = to_lookup_name(&bare, storage);
     struct lookup_row_ref row;
 
     return lookup_find(map, &name, &row) == 0 && !row.gone;
@@ -81,17 +82,17 @@ static bool matches_tag(const struct query_name *qname, const struct lookup_row_
            (qname->tag_or_port && lookup_text_equals(row, e->port_name, tag.text, tag.len));
 }
 
-static void add_srv(struct zone_query *l, const struct lookup_endpoint_ref *e,
-                    const struct endpoint_copy *f)
+static void add_srv(struct zone_query *zq, const struct lookup_endpoint_ref *e,
+                    const struct endpoint_copy *copy)
 {
-    const struct records_target target = {.addr = f->text.addr,
-                                          .family = f->family,
-                                          .literal = f->addr,
+    const struct records_target target = {.addr = copy->text.addr,
+                                          .family = copy->family,
+                                          .literal = copy->addr,
                                           .port = e->port,
                                           .weight = e->weight,
                                           .distance_us = e->distance_us};
 
-    records_add_srv(l->draft, &l->config->domains[l->qname->domain], l->config->near, &target);
+    records_add_srv(zq->draft, &zq->config->domains[zq->qname->domain], zq->config->near, &target);
 }
 
 /* Appends up to `max` "tag=" strings to `out`, and their end offsets to `ends`. Returns their count. */
@@ -107,7 +108,7 @@ static size_t add_tags(struct buf *out, uint16_t *ends, size_t max,
             break;
         uint8_t len = (uint8_t)lookup_get(&row->at[at]);
 
-        if (!lookup_text(row, (struct lookup_text_ref){(uint32_t)at + 1, len}, tag))
+        if (!lookup_copy_text(row, (struct lookup_text_ref){(uint32_t)at + 1, len}, tag))
             break;
         at += 1 + lookup_words_of(len);
         buf_printf(out, "tag=%s", tag);
@@ -129,71 +130,71 @@ static void add_texts(struct answers_draft *draft, const struct buf *text, const
     answers_add_texts(draft, texts, n);
 }
 
-static void add_txt(struct zone_query *l, const struct lookup_row_ref *row,
-                    const struct lookup_endpoint_ref *e, const struct endpoint_copy *f)
+static void add_txt(struct zone_query *zq, const struct lookup_row_ref *row,
+                    const struct lookup_endpoint_ref *e, const struct endpoint_copy *copy)
 {
     struct buf out = {0};
     uint16_t ends[TEXTS_MAX];
     size_t n = 0;
     struct ulid id;
 
-    lookup_id(e, LOOKUP_ENDPOINT_INSTANCE, id.b);
+    lookup_copy_id(e, LOOKUP_ENDPOINT_INSTANCE, id.b);
     buf_printf(&out, "instance=%s", ulid_text(&id).s);
     ends[n++] = (uint16_t)out.len;
-    buf_printf(&out, "node=%s", f->text.node_name);
+    buf_printf(&out, "node=%s", copy->text.node_name);
     ends[n++] = (uint16_t)out.len;
-    buf_printf(&out, "addr=%s", f->text.addr);
+    buf_printf(&out, "addr=%s", copy->text.addr);
     ends[n++] = (uint16_t)out.len;
     if (e->port) {
         buf_printf(&out, "port=%u", e->port);
         ends[n++] = (uint16_t)out.len;
-        buf_printf(&out, "port_name=%s", f->text.port_name);
+        buf_printf(&out, "port_name=%s", copy->text.port_name);
         ends[n++] = (uint16_t)out.len;
     }
     n += add_tags(&out, ends + n, LOOKUP_TAGS_MAX, row, e);
-    add_texts(l->draft, &out, ends, n);
+    add_texts(zq->draft, &out, ends, n);
     buf_deinit(&out);
 }
 
 /* Returns false if the row is torn by a concurrent write, or damaged. */
-static bool add_endpoint(struct zone_query *l, const struct lookup_row_ref *row,
+static bool add_endpoint(struct zone_query *zq, const struct lookup_row_ref *row,
                          const struct lookup_endpoint_ref *e)
 {
-    struct endpoint_copy f = {.family = AF_UNSPEC};
+    struct endpoint_copy copy = {.family = AF_UNSPEC};
 
-    if (!lookup_text(row, e->addr, f.text.addr) ||
-        !lookup_text(row, e->port_name, f.text.port_name) ||
-        !lookup_text(row, e->node_name, f.text.node_name))
+    if (!lookup_copy_text(row, e->addr, copy.text.addr) ||
+        !lookup_copy_text(row, e->port_name, copy.text.port_name) ||
+        !lookup_copy_text(row, e->node_name, copy.text.node_name))
         return false;
-    f.family = records_read_address(f.text.addr, f.addr);
-    if (l->type == DNS_SRV)
-        add_srv(l, e, &f);
-    else if (l->type == DNS_TXT)
-        add_txt(l, row, e, &f);
-    else if (f.family == AF_UNSPEC && l->alias.len == 0)
-        (void)records_text_name(&l->alias, f.text.addr);
-    else if (f.family == (l->type == DNS_AAAA ? AF_INET6 : AF_INET))
-        (void)answers_add_address(l->draft, f.family, f.addr);
-    l->has_ip = l->has_ip || f.family != AF_UNSPEC;
+    copy.family = records_read_address(copy.text.addr, copy.addr);
+    if (zq->type == DNS_SRV)
+        add_srv(zq, e, &copy);
+    else if (zq->type == DNS_TXT)
+        add_txt(zq, row, e, &copy);
+    else if (copy.family == AF_UNSPEC && zq->alias.len == 0)
+        (void)records_parse_name(&zq->alias, copy.text.addr);
+    else if (copy.family == (zq->type == DNS_AAAA ? AF_INET6 : AF_INET))
+        (void)answers_add_address(zq->draft, copy.family, copy.addr);
+    zq->has_ip = zq->has_ip || copy.family != AF_UNSPEC;
     return true;
 }
 
 /* Returns 0 or LOOKUP_TORN. */
-static int add_endpoints(struct zone_query *l, const struct lookup_row_ref *row, uint32_t rotation)
+static int add_endpoints(struct zone_query *zq, const struct lookup_row_ref *row, uint32_t rotation)
 {
     uint32_t n = row->endpoints < ZONE_ENDPOINTS_MAX ? row->endpoints : ZONE_ENDPOINTS_MAX;
     /* Rotate through the endpoints of a very large service, unless the nearest are wanted. */
-    uint64_t from = n < row->endpoints && !l->config->near ? (uint64_t)rotation * n : 0;
+    uint64_t from = n < row->endpoints && !zq->config->near ? (uint64_t)rotation * n : 0;
 
     for (uint32_t i = 0; i < n; i++) {
         struct lookup_endpoint_ref e;
 
         if (!lookup_endpoint(row, (uint32_t)((from + i) % row->endpoints), &e))
             return LOOKUP_TORN;
-        if (!matches_tag(l->qname, row, &e))
+        if (!matches_tag(zq->qname, row, &e))
             continue;
-        l->matched = true;
-        if (!add_endpoint(l, row, &e))
+        zq->matched = true;
+        if (!add_endpoint(zq, row, &e))
             return LOOKUP_TORN;
     }
     return 0;
@@ -206,38 +207,38 @@ static bool is_service_type(uint16_t type)
 
 /* Adds a CNAME if the service has a host name but no IP address. Its TTL is 0 because a CNAME applies to all types:
  * a resolver that cached it would miss the name's SRV records. */
-static void add_alias(struct zone_query *l, struct zone_answer *ret)
+static void add_alias(struct zone_query *zq, struct zone_answer *ret)
 {
     ret->alias_len = 0;
-    if (!l->alias.len || l->has_ip || (l->type != DNS_A && l->type != DNS_AAAA))
+    if (!zq->alias.len || zq->has_ip || (zq->type != DNS_A && zq->type != DNS_AAAA))
         return;
-    answers_set_ttl(l->draft, 0);
-    answers_add_name(l->draft, DNS_CNAME, records_name_bytes(&l->alias));
-    memcpy(ret->alias, l->alias.bytes, l->alias.len);
-    ret->alias_len = l->alias.len;
+    answers_set_ttl(zq->draft, 0);
+    answers_add_name(zq->draft, DNS_CNAME, records_name_bytes(&zq->alias));
+    memcpy(ret->alias, zq->alias.bytes, zq->alias.len);
+    ret->alias_len = zq->alias.len;
 }
 
 /* One attempt to read the row. Returns 0, or an enum lookup_problem. */
-static int read_row(struct zone_answer *ret, struct zone_query *l, struct lookup_row_ref *row,
+static int read_row(struct zone_answer *ret, struct zone_query *zq, struct lookup_row_ref *row,
                     uint32_t rotation)
 {
     int problem = 0;
 
-    l->draft = answers_begin(l->config->ttl_s);
-    l->matched = l->has_ip = false;
-    l->alias.len = 0;
-    if (l->type == DNS_ANY)
-        answers_add_hinfo(l->draft);
-    if (is_service_type(l->type) || l->qname->tag.len) {
-        problem = add_endpoints(l, row, rotation);
-        add_alias(l, ret);
+    zq->draft = answers_begin(zq->config->ttl_s);
+    zq->matched = zq->has_ip = false;
+    zq->alias.len = 0;
+    if (zq->type == DNS_ANY)
+        answers_add_hinfo(zq->draft);
+    if (is_service_type(zq->type) || zq->qname->tag.len) {
+        problem = add_endpoints(zq, row, rotation);
+        add_alias(zq, ret);
     }
     ret->partial = row->endpoints > ZONE_ENDPOINTS_MAX;
-    ret->answers = answers_end(l->draft, l->config->near);
+    ret->answers = answers_end(zq->draft, zq->config->near);
     return problem;
 }
 
-static int read_row_consistent(struct zone_answer *ret, struct zone_query *l,
+static int read_row_consistent(struct zone_answer *ret, struct zone_query *zq,
                                const struct lookup_map *map, const struct lookup_name *name,
                                uint32_t rotation)
 {
@@ -251,11 +252,11 @@ static int read_row_consistent(struct zone_answer *ret, struct zone_query *l,
         if (problem)
             return problem == LOOKUP_NONE ? ZONE_ABSENT : ZONE_UNREADABLE;
         if (!row.gone)
-            problem = read_row(ret, l, &row, rotation);
-    } while (!lookup_unchanged(&row));
+            problem = read_row(ret, zq, &row, rotation);
+    } while (!lookup_is_unchanged(&row));
     if (problem)
         return ZONE_UNREADABLE;
-    return row.gone || (l->qname->tag.len && !l->matched) ? ZONE_ABSENT : 0;
+    return row.gone || (zq->qname->tag.len && !zq->matched) ? ZONE_ABSENT : 0;
 }
 
 /* Points `text` at the label in its original case. Returns false if that equals the lower-case form. */
@@ -271,28 +272,28 @@ static bool restore_case(struct query_name_text *text, const struct question *q)
     return differs;
 }
 
-static int answer_service(struct zone_answer *ret, struct zone_query *l,
+static int answer_service(struct zone_answer *ret, struct zone_query *zq,
                           const struct lookup_map *map, const struct question *q, uint32_t rotation)
 {
     char storage[ZONE_NAME_MAX];
-    struct lookup_name name = zone_name(l->qname, storage);
+    struct lookup_name name = to_lookup_name(zq->qname, storage);
     const uint64_t *word = lookup_watch_word(map, &name);
 
     /* Read the watch word before the row, so that any later change invalidates the answer. */
-    ret->value = lookup_get_acquire(word);
-    int r = read_row_consistent(ret, l, map, &name, rotation);
-    struct query_name other = *l->qname;
+    ret->watch_value = lookup_get_acquire(word);
+    int r = read_row_consistent(ret, zq, map, &name, rotation);
+    struct query_name other = *zq->qname;
     bool name_differs = restore_case(&other.name, q), tag_differs = restore_case(&other.tag, q);
 
     /* Do not cache other types: there are too many, and services have no such records. */
-    ret->word = r == 0 && is_service_type(l->type) ? word : NULL;
+    ret->watch_word = r == 0 && is_service_type(zq->type) ? word : NULL;
     if (r != ZONE_ABSENT || (!name_differs && !tag_differs))
         return r;
     /* Names and tags are mostly lower case, but retry with the query's original case. */
-    struct zone_query again = *l;
+    struct zone_query again = *zq;
 
     again.qname = &other;
-    name = zone_name(&other, storage);
+    name = to_lookup_name(&other, storage);
     return read_row_consistent(ret, &again, map, &name, rotation);
 }
 
@@ -308,7 +309,7 @@ static void add_member_txt(struct answers_draft *draft, const struct lookup_memb
     ends[n++] = (uint16_t)out.len;
     buf_printf(&out, "name=" BYTES_FMT, BYTES_ARG(m->name));
     ends[n++] = (uint16_t)out.len;
-    buf_printf(&out, "state=%s", member_state_shown(m->state, m->restarting));
+    buf_printf(&out, "state=%s", member_state_label(m->state, m->restarting));
     ends[n++] = (uint16_t)out.len;
     for (uint32_t i = 0; i < m->tags_n && n < TEXTS_MAX; i++) {
         buf_printf(&out, BYTES_FMT "=" BYTES_FMT, BYTES_ARG(m->tags[i].key),
@@ -319,16 +320,17 @@ static void add_member_txt(struct answers_draft *draft, const struct lookup_memb
     buf_deinit(&out);
 }
 
-static int answer_node(struct zone_answer *ret, const struct zone_query *l,
+static int answer_node(struct zone_answer *ret, const struct zone_query *zq,
                        const struct dns_nodes *nodes)
 {
     const struct lookup_member *found[MEMBERS_MAX];
     char dotted[MEMBER_ROW_NAME_MAX];
-    struct bytes name = bytes_of(dotted, query_name_dotted(dotted, sizeof(dotted), l->qname->name));
-    size_t n = dns_nodes_named(nodes, name, found, MEMBERS_MAX);
-    struct answers_draft *draft = answers_begin(l->config->ttl_s);
+    struct bytes name =
+        bytes_of(dotted, query_name_dotted(dotted, sizeof(dotted), zq->qname->name));
+    size_t n = dns_nodes_find_by_name(nodes, name, found, MEMBERS_MAX);
+    struct answers_draft *draft = answers_begin(zq->config->ttl_s);
 
-    if (l->type == DNS_ANY && n)
+    if (zq->type == DNS_ANY && n)
         answers_add_hinfo(draft);
     for (size_t i = 0; i < n; i++) {
         uint8_t addr[sizeof(struct in6_addr)];
@@ -337,28 +339,29 @@ static int answer_node(struct zone_answer *ret, const struct zone_query *l,
         snprintf(host, sizeof(host), BYTES_FMT, BYTES_ARG(found[i]->host));
         int family = records_read_address(host, addr);
 
-        if (l->type == DNS_TXT)
+        if (zq->type == DNS_TXT)
             add_member_txt(draft, found[i]);
-        else if (family != AF_UNSPEC && l->type == (family == AF_INET6 ? DNS_AAAA : DNS_A))
+        else if (family != AF_UNSPEC && zq->type == (family == AF_INET6 ? DNS_AAAA : DNS_A))
             answers_add_address(draft, family, addr);
     }
     ret->answers = answers_end(draft, /* ordered= */ false);
-    return n || (name.len && dns_nodes_below(nodes, name)) ? 0 : ZONE_ABSENT;
+    return n || (name.len && dns_nodes_has_suffix(nodes, name)) ? 0 : ZONE_ABSENT;
 }
 
-static int answer_reverse(struct zone_answer *ret, const struct zone_query *l,
+static int answer_reverse(struct zone_answer *ret, const struct zone_query *zq,
                           const struct dns_nodes *nodes)
 {
     const struct lookup_member *found[MEMBERS_MAX];
-    size_t n = dns_nodes_at(nodes, l->qname->family, &l->qname->addr, found, MEMBERS_MAX);
-    struct answers_draft *draft = answers_begin(l->config->ttl_s);
+    size_t n =
+        dns_nodes_find_by_addr(nodes, zq->qname->family, &zq->qname->addr, found, MEMBERS_MAX);
+    struct answers_draft *draft = answers_begin(zq->config->ttl_s);
 
     for (size_t i = 0; i < n; i++) {
         struct records_name name;
 
-        if (l->type == DNS_PTR &&
-            records_name_in(&name, &l->config->domains[0], (const char *)found[i]->name.data,
-                            found[i]->name.len, "node"))
+        if (zq->type == DNS_PTR &&
+            records_build_name(&name, &zq->config->domains[0], (const char *)found[i]->name.data,
+                               found[i]->name.len, "node"))
             answers_add_name(draft, DNS_PTR, records_name_bytes(&name));
     }
     ret->answers = answers_end(draft, /* ordered= */ false);
@@ -392,27 +395,27 @@ static bool read_mesh(const struct lookup_service *s, struct records_target *ret
     return false;
 }
 
-static int answer_mesh(struct zone_answer *ret, const struct zone_query *l,
+static int answer_mesh(struct zone_answer *ret, const struct zone_query *zq,
                        const struct lookup_map *map)
 {
-    struct bytes name = bytes_of(l->qname->name.text, l->qname->name.len);
+    struct bytes name = bytes_of(zq->qname->name.text, zq->qname->name.len);
     uint8_t literal[sizeof(struct in6_addr)];
     char text[LOOKUP_ADDR_MAX];
     struct records_target target;
     struct lookup_service row;
     struct arena mem = {0};
-    int problem = lookup_read_service(map, bytes_str(SPACE), name, &mem, &row);
+    int problem = lookup_read_service(map, bytes_str(DEFAULT_NAMESPACE), name, &mem, &row);
     bool found = problem == 0 && !row.gone && read_mesh(&row, &target, text, literal);
 
     if (found) {
-        struct answers_draft *draft = answers_begin(l->config->ttl_s);
+        struct answers_draft *draft = answers_begin(zq->config->ttl_s);
 
-        if (l->type == DNS_A)
+        if (zq->type == DNS_A)
             answers_add_address(draft, target.family, target.literal);
-        else if (l->type == DNS_SRV)
-            records_add_srv(draft, &l->config->domains[l->qname->domain], /* near= */ false,
+        else if (zq->type == DNS_SRV)
+            records_add_srv(draft, &zq->config->domains[zq->qname->domain], /* near= */ false,
                             &target);
-        else if (l->type == DNS_ANY)
+        else if (zq->type == DNS_ANY)
             answers_add_hinfo(draft);
         ret->answers = answers_end(draft, /* ordered= */ true);
     }
@@ -427,13 +430,13 @@ static void add_soa(struct answers_draft *draft, const struct zone_config *confi
 {
     struct records_name server, mail;
 
-    if (records_name_in(&server, &config->domains[domain], "ns", 2, /* parent= */ NULL) &&
-        records_name_in(&mail, &config->domains[domain], "hostmaster", 10, /* parent= */ NULL))
+    if (records_build_name(&server, &config->domains[domain], "ns", 2, /* parent= */ NULL) &&
+        records_build_name(&mail, &config->domains[domain], "hostmaster", 10, /* parent= */ NULL))
         answers_add_soa(draft, records_name_bytes(&server), records_name_bytes(&mail), serial,
                         config->negative_ttl_s);
 }
 
-struct answers *zone_soa(const struct zone_config *config, unsigned domain, uint32_t serial)
+struct answers *zone_build_soa(const struct zone_config *config, unsigned domain, uint32_t serial)
 {
     struct answers_draft *draft = answers_begin(config->negative_ttl_s);
 
@@ -446,31 +449,31 @@ static uint32_t serial_of(const struct lookup_map *map)
     return (uint32_t)lookup_get(&map->words[LOOKUP_AT_INDEX]);
 }
 
-static void answer_apex(struct zone_answer *ret, const struct zone_query *l,
+static void answer_apex(struct zone_answer *ret, const struct zone_query *zq,
                         const struct lookup_map *map)
 {
-    const struct zone_config *config = l->config;
+    const struct zone_config *config = zq->config;
     struct answers_draft *draft = answers_begin(config->ttl_s);
     struct records_name server;
 
-    if (l->type == DNS_SOA)
-        add_soa(draft, config, l->qname->domain, serial_of(map));
-    else if (l->type == DNS_NS && records_name_in(&server, &config->domains[l->qname->domain], "ns",
-                                                  2, /* parent= */ NULL))
+    if (zq->type == DNS_SOA)
+        add_soa(draft, config, zq->qname->domain, serial_of(map));
+    else if (zq->type == DNS_NS && records_build_name(&server, &config->domains[zq->qname->domain],
+                                                      "ns", 2, /* parent= */ NULL))
         answers_add_name(draft, DNS_NS, records_name_bytes(&server));
-    else if (l->type == DNS_ANY)
+    else if (zq->type == DNS_ANY)
         answers_add_hinfo(draft);
     ret->answers = answers_end(draft, /* ordered= */ true);
 }
 
-static void answer_with_address(struct zone_answer *ret, const struct zone_query *l, int family,
+static void answer_with_address(struct zone_answer *ret, const struct zone_query *zq, int family,
                                 const void *addr)
 {
-    struct answers_draft *draft = answers_begin(l->config->ttl_s);
+    struct answers_draft *draft = answers_begin(zq->config->ttl_s);
 
-    if (family != AF_UNSPEC && l->type == (family == AF_INET6 ? DNS_AAAA : DNS_A))
+    if (family != AF_UNSPEC && zq->type == (family == AF_INET6 ? DNS_AAAA : DNS_A))
         answers_add_address(draft, family, addr);
-    else if (l->type == DNS_ANY)
+    else if (zq->type == DNS_ANY)
         answers_add_hinfo(draft);
     ret->answers = answers_end(draft, /* ordered= */ true);
 }
@@ -479,30 +482,30 @@ int zone_lookup(struct zone_answer *ret, const struct zone_config *config,
                 const struct lookup_map *map, const struct dns_nodes *nodes,
                 const struct question *q, const struct query_name *qname, uint32_t rotation)
 {
-    struct zone_query l = {.config = config, .qname = qname, .type = q->type};
+    struct zone_query zq = {.config = config, .qname = qname, .type = q->type};
     int problem;
 
     *ret = (struct zone_answer){0};
     switch (qname->kind) {
     case QUERY_NAME_ZONE:
-        answer_apex(ret, &l, map);
+        answer_apex(ret, &zq, map);
         return 0;
     case QUERY_NAME_DIRECTORY:
-        answer_with_address(ret, &l, AF_UNSPEC, /* addr= */ NULL);
+        answer_with_address(ret, &zq, AF_UNSPEC, /* addr= */ NULL);
         return 0;
     case QUERY_NAME_SERVER:
-        answer_with_address(ret, &l, config->family, config->addr);
+        answer_with_address(ret, &zq, config->family, config->addr);
         return 0;
     case QUERY_NAME_ADDRESS:
-        answer_with_address(ret, &l, qname->family, &qname->addr);
+        answer_with_address(ret, &zq, qname->family, &qname->addr);
         return 0;
     case QUERY_NAME_CLUSTER:
-        if (!zone_name_has_cluster(map, qname))
+        if (!is_cluster_known(map, qname))
             return ZONE_ABSENT;
-        answer_with_address(ret, &l, AF_UNSPEC, /* addr= */ NULL);
+        answer_with_address(ret, &zq, AF_UNSPEC, /* addr= */ NULL);
         return 0;
     case QUERY_NAME_SERVICE:
-        problem = answer_service(ret, &l, map, q, rotation);
+        problem = answer_service(ret, &zq, map, q, rotation);
         /* A name such as _tcp.service.DOMAIN may be an empty non-terminal. */
         return problem == ZONE_ABSENT && qname->tag.len == 0 && qname->name.text[0] == '_'
                    ? 0
@@ -510,13 +513,14 @@ int zone_lookup(struct zone_answer *ret, const struct zone_config *config,
     case QUERY_NAME_QUERY:
         return prepared_lookup(ret, config, map, q->type, qname, rotation);
     case QUERY_NAME_MESH:
-        return answer_mesh(ret, &l, map);
+        return answer_mesh(ret, &zq, map);
     case QUERY_NAME_NODE:
-        return answer_node(ret, &l, nodes);
+        return answer_node(ret, &zq, nodes);
     case QUERY_NAME_NETWORK:
-        return dns_nodes_within(nodes, qname->family, &qname->addr, qname->bits) ? 0 : ZONE_ABSENT;
+        return dns_nodes_has_network(nodes, qname->family, &qname->addr, qname->bits) ? 0
+                                                                                      : ZONE_ABSENT;
     case QUERY_NAME_REVERSE:
-        return answer_reverse(ret, &l, nodes);
+        return answer_reverse(ret, &zq, nodes);
     case QUERY_NAME_EXTERNAL:
     case QUERY_NAME_INVALID:
         break;

@@ -42,8 +42,8 @@ struct zone_answer {
     struct answers *answers; /* the caller frees it with mem_free(); may be NULL */
     bool partial;            /* covers only a subset of the endpoints */
     /* A word in the lookup file. The answer is valid while it equals `watch_value`. NULL: not cacheable. */
-    const uint64_t *word;
-    uint64_t value;
+    const uint64_t *watch_word;
+    uint64_t watch_value;
     uint8_t alias[DNS_NAME_MAX]; /* target of a CNAME answer, in wire format */
     size_t alias_len;            /* 0: not a CNAME */
 };
@@ -55,6 +55,6 @@ int zone_lookup(struct zone_answer *ret, const struct zone_config *config,
                 const struct question *q, const struct query_name *qname, uint32_t rotation);
 
 /* Builds the SOA for a domain's negative answers, with the negative TTL. The caller frees it. */
-struct answers *zone_soa(const struct zone_config *config, unsigned domain, uint32_t serial);
+struct answers *zone_build_soa(const struct zone_config *config, unsigned domain, uint32_t serial);
 
 #endif

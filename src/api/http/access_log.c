@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define PAGE 32768u /* flush threshold */
+#define FLUSH_BYTES 32768u /* flush threshold */
 
 struct access_log {
     char *path;
@@ -105,7 +105,7 @@ static void add_target(struct buf *out, const char *target)
     }
 }
 
-void access_log_line(struct buf *out, const struct access *a, int64_t wall_s)
+void access_log_format_line(struct buf *out, const struct access_log_entry *a, int64_t wall_s)
 {
     time_t at = (time_t)wall_s;
     char when[40] = "";
@@ -119,10 +119,10 @@ void access_log_line(struct buf *out, const struct access *a, int64_t wall_s)
                (long long)(a->took_us / KITH_SEC), (long long)(a->took_us % KITH_SEC));
 }
 
-void access_log_add(struct access_log *l, const struct access *a)
+void access_log_add(struct access_log *l, const struct access_log_entry *a)
 {
-    access_log_line(&l->lines, a, (int64_t)time(NULL));
-    if (l->lines.len >= PAGE)
+    access_log_format_line(&l->lines, a, (int64_t)time(NULL));
+    if (l->lines.len >= FLUSH_BYTES)
         access_log_flush(l);
 }
 

@@ -14,7 +14,7 @@
 #define ACCESS_CLIENT_SIZE 48          /* an address as text */
 #define ACCESS_LOG_MAX     (64u << 20) /* per file: about half a million lines */
 
-struct access {
+struct access_log_entry {
     const char *client, *method, *target;
     unsigned status;
     size_t bytes; /* of the response body */
@@ -30,10 +30,10 @@ void access_log_close(struct access_log *l); /* accepts NULL */
 /* Reopens the path. If that fails, logging continues to the previous file. Accepts NULL. */
 void access_log_reopen(struct access_log *l);
 
-void access_log_add(struct access_log *l, const struct access *a);
+void access_log_add(struct access_log *l, const struct access_log_entry *a);
 void access_log_flush(struct access_log *l); /* accepts NULL */
 
 /* Formats one line. Exported for tests. */
-void access_log_line(struct buf *out, const struct access *a, int64_t wall_s);
+void access_log_format_line(struct buf *out, const struct access_log_entry *a, int64_t wall_s);
 
 #endif

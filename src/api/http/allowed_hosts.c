@@ -18,14 +18,14 @@
 
 struct allowed_hosts {
     const struct allowed_hosts_config *config;
-    struct buf own; /* this host's names, as consecutive NUL-terminated strings */
+    struct buf own_names; /* this host's names, as consecutive NUL-terminated strings */
 };
 
 /* ---- this host's own names ---- */
 
-static void add_own(struct allowed_hosts *a, const char *name)
+static void add_own_name(struct allowed_hosts *a, const char *name)
 {
-    buf_append(&a->own, name, strlen(name) + 1);
+    buf_append(&a->own_names, name, strlen(name) + 1);
 }
 
 static bool entry_has_name(const struct hostent *e, const char *name)
@@ -46,9 +46,9 @@ static void add_from_file(struct allowed_hosts *a, const char *name)
     while ((e = gethostent())) {
         if (!entry_has_name(e, name))
             continue;
-        add_own(a, e->h_name);
+        add_own_name(a, e->h_name);
         for (char **alias = e->h_aliases; *alias; alias++)
-            add_own(a, *alias);
+            add_own_name(a, *alias);
     }
     endhostent();
 }
@@ -62,7 +62,7 @@ static void add_with_domains(struct allowed_hosts *a, const char *name)
         return;
     for (char **domain = resolver.dnsrch; *domain; domain++) {
         snprintf(fqdn, sizeof(fqdn), "%s.%s", name, *domain);
-        add_own(a, fqdn);
+        add_own_name(a, fqdn);
     }
     res_nclose(&resolver);
 }
@@ -75,7 +75,7 @@ struct allowed_hosts *allowed_hosts_new(const struct allowed_hosts_config *confi
     a->config = config;
     if (gethostname(name, sizeof(name) - 1) != 0 || name[0] == '\0')
         return a;
-    add_own(a, name);
+    add_own_name(a, name);
     add_from_file(a, name);
     if (!strchr(name, '.'))
         add_with_domains(a, name);
@@ -86,14 +86,14 @@ void allowed_hosts_free(struct allowed_hosts *a)
 {
     if (!a)
         return;
-    buf_deinit(&a->own);
+    buf_deinit(&a->own_names);
     mem_free(a);
 }
 
 /* ---- checking a request ---- */
 
 /* Strips the port, brackets and a trailing dot. Returns false if the result is empty or too long. */
-static bool bare_name(char ret[NAME_MAX_BYTES], const char *host)
+static bool parse_host_header(char ret[NAME_MAX_BYTES], const char *host)
 {
     const char *end = host[0] == '[' ? strchr(host, ']') : strrchr(host, ':');
     size_t len = end ? (size_t)(end - host) : strlen(host);
@@ -128,11 +128,11 @@ static bool is_in_domain(const char *name, const char *domain)
            (len == domain_len || name[len - domain_len - 1] == '.');
 }
 
-static bool is_own(const struct allowed_hosts *a, const char *name)
+static bool is_own_name(const struct allowed_hosts *a, const char *name)
 {
-    const char *own = (const char *)a->own.data;
+    const char *own = (const char *)a->own_names.data;
 
-    for (size_t at = 0; at < a->own.len; at += strlen(own + at) + 1) {
+    for (size_t at = 0; at < a->own_names.len; at += strlen(own + at) + 1) {
         if (strcasecmp(own + at, name) == 0)
             return true;
     }
@@ -144,9 +144,9 @@ bool allowed_hosts_has(const struct allowed_hosts *a, const char *host)
     const struct allowed_hosts_config *c = a->config;
     char name[NAME_MAX_BYTES];
 
-    if (!bare_name(name, host))
+    if (!parse_host_header(name, host))
         return false;
-    if (is_address(name) || is_in_domain(name, "localhost") || is_own(a, name))
+    if (is_address(name) || is_in_domain(name, "localhost") || is_own_name(a, name))
         return true;
     for (size_t i = 0; i < c->names_n; i++) {
         if (strcasecmp(c->names[i], name) == 0)

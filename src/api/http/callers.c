@@ -30,7 +30,7 @@ void callers_deinit(struct callers *c)
 /* ---- hosts ---- */
 
 /* Builds the key from the address without its port. Returns false unless it is IPv4 or IPv6. */
-static bool key_of(struct caller_host *ret, const struct sockaddr *from)
+static bool make_host_key(struct caller_host *ret, const struct sockaddr *from)
 {
     const void *address = NULL;
 
@@ -48,12 +48,12 @@ static bool key_of(struct caller_host *ret, const struct sockaddr *from)
     return true;
 }
 
-static struct caller_host *count_host(struct callers *c, const struct sockaddr *from,
-                                      const struct sockaddr *own)
+static struct caller_host *ref_host(struct callers *c, const struct sockaddr *from,
+                                    const struct sockaddr *own)
 {
     struct caller_host key, *h;
 
-    if (listen_is_same_host(from, own) || !key_of(&key, from))
+    if (listen_is_same_host(from, own) || !make_host_key(&key, from))
         return NULL;
     h = TREE_FIND(callers_hosts, &c->hosts, &key);
     if (!h) {
@@ -65,7 +65,7 @@ static struct caller_host *count_host(struct callers *c, const struct sockaddr *
     return h;
 }
 
-static void uncount_host(struct callers *c, struct caller_host *h)
+static void unref_host(struct callers *c, struct caller_host *h)
 {
     if (!h || --h->count > 0)
         return;
@@ -75,7 +75,7 @@ static void uncount_host(struct callers *c, struct caller_host *h)
 
 /* ---- connections ---- */
 
-void callers_busy(struct callers *c, struct caller *conn)
+void callers_mark_busy(struct callers *c, struct caller *conn)
 {
     if (conn->idle && c->unchecked == conn)
         c->unchecked = TAILQ_NEXT(conn, by_age);
@@ -84,12 +84,12 @@ void callers_busy(struct callers *c, struct caller *conn)
     conn->idle = false;
 }
 
-void callers_idle(struct callers *c, struct caller *conn, kith_time now_us)
+void callers_mark_idle(struct callers *c, struct caller *conn, kith_time now_us)
 {
     if (conn->idle)
         return;
     conn->idle = true;
-    conn->since_us = now_us;
+    conn->idle_since_us = now_us;
     TAILQ_INSERT_TAIL(&c->idle, conn, by_age);
     if (!c->unchecked)
         c->unchecked = conn;
@@ -98,7 +98,7 @@ void callers_idle(struct callers *c, struct caller *conn, kith_time now_us)
 static void evict_caller(struct callers *c, struct caller *conn)
 {
     shutdown(conn->fd, SHUT_RDWR);
-    callers_busy(c, conn); /* leave the idle list, so that it is evicted only once */
+    callers_mark_busy(c, conn); /* leave the idle list, so that it is evicted only once */
     c->evicted++;
 }
 
@@ -106,7 +106,7 @@ bool callers_admit(struct callers *c, const struct sockaddr *from)
 {
     struct caller_host key;
     const struct caller_host *h =
-        key_of(&key, from) ? TREE_FIND(callers_hosts, &c->hosts, &key) : NULL;
+        make_host_key(&key, from) ? TREE_FIND(callers_hosts, &c->hosts, &key) : NULL;
     bool full = c->count >= c->max || (h && h->count >= CALLERS_ADDRESS_MAX);
 
     c->rejected += full;
@@ -119,17 +119,17 @@ struct caller *callers_add(struct callers *c, int fd, const struct sockaddr *fro
     struct caller *conn = mem_alloc(sizeof(*conn));
 
     conn->fd = fd;
-    conn->host = count_host(c, from, own);
+    conn->host = ref_host(c, from, own);
     if (++c->count + CALLERS_SPARE > c->max && !TAILQ_EMPTY(&c->idle))
         evict_caller(c, TAILQ_FIRST(&c->idle));
-    callers_idle(c, conn, now_us);
+    callers_mark_idle(c, conn, now_us);
     return conn;
 }
 
 void callers_remove(struct callers *c, struct caller *conn)
 {
-    callers_busy(c, conn);
-    uncount_host(c, conn->host);
+    callers_mark_busy(c, conn);
+    unref_host(c, conn->host);
     c->count--;
     mem_free(conn);
 }
@@ -147,11 +147,11 @@ void callers_expire(struct callers *c, kith_time now_us)
 {
     struct caller *conn;
 
-    while ((conn = c->unchecked) && conn->since_us + CALLERS_EOF_CHECK_US <= now_us) {
+    while ((conn = c->unchecked) && conn->idle_since_us + CALLERS_EOF_CHECK_US <= now_us) {
         check_half_closed(conn);
         c->unchecked = TAILQ_NEXT(conn, by_age);
     }
-    while ((conn = TAILQ_FIRST(&c->idle)) && conn->since_us + CALLERS_IDLE_US <= now_us)
+    while ((conn = TAILQ_FIRST(&c->idle)) && conn->idle_since_us + CALLERS_IDLE_US <= now_us)
         evict_caller(c, conn);
 }
 
@@ -159,8 +159,8 @@ kith_time callers_deadline(const struct callers *c)
 {
     const struct caller *conn = TAILQ_FIRST(&c->idle);
 
-    kith_time at_us = conn ? conn->since_us + CALLERS_IDLE_US : KITH_NEVER;
+    kith_time at_us = conn ? conn->idle_since_us + CALLERS_IDLE_US : KITH_NEVER;
 
-    return c->unchecked ? kith_time_min(at_us, c->unchecked->since_us + CALLERS_EOF_CHECK_US)
+    return c->unchecked ? kith_time_min(at_us, c->unchecked->idle_since_us + CALLERS_EOF_CHECK_US)
                         : at_us;
 }

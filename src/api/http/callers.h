@@ -37,7 +37,7 @@ struct caller_host { /* a remote address with open connections */
 struct caller { /* a connection */
     int fd;
     bool idle;
-    kith_time since_us;       /* when it became idle */
+    kith_time idle_since_us;  /* when it became idle */
     struct caller_host *host; /* NULL for a local client */
     TAILQ_ENTRY(caller) by_age;
 };
@@ -63,8 +63,9 @@ struct caller *callers_add(struct callers *c, int fd, const struct sockaddr *fro
                            const struct sockaddr *own, kith_time now_us);
 void callers_remove(struct callers *c, struct caller *conn);
 
-void callers_busy(struct callers *c, struct caller *conn); /* a complete request has been read */
-void callers_idle(struct callers *c, struct caller *conn, kith_time now_us);
+void callers_mark_busy(struct callers *c,
+                       struct caller *conn); /* a complete request has been read */
+void callers_mark_idle(struct callers *c, struct caller *conn, kith_time now_us);
 
 /* Calls shutdown() on connections that have been idle too long or are half-closed. libmicrohttpd then sees EOF and
  * closes them. */

@@ -16,9 +16,9 @@
 
 static void end_writing(struct exchange *x)
 {
-    if (!x->each)
+    if (!x->write_service)
         return;
-    x->each = NULL;
+    x->write_service = NULL;
     x->hub->writing--;
     if (x->hub->writer == x)
         x->hub->writer = NULL;
@@ -82,21 +82,22 @@ static void pretty_print(struct exchange *x)
 
 static void finish_response(struct exchange *x)
 {
-    struct exchange_response *a = &x->response;
+    struct exchange_response *resp = &x->response;
 
     pretty_print(x);
-    if (!x->uses_etag || x->state != EXCHANGE_READY || a->status != 200 ||
+    if (!x->uses_etag || x->state != EXCHANGE_READY || resp->status != 200 ||
         (x->method != METHOD_GET && x->match.route->effect != ROUTE_READS))
         return;
     /* Filtered responses use a hash, because a browser keeps its ETags after signing in with other permissions. */
-    if (!a->etag)
-        a->etag =
-            a->resource && !a->no_cache && !a->filtered ? a->index : hash_of(buf_bytes(&a->body));
-    if (!matches_etag(x->if_none_match, a->etag))
+    if (!resp->etag)
+        resp->etag = resp->resource && !resp->no_cache && !resp->filtered
+                         ? resp->index
+                         : hash_of(buf_bytes(&resp->body));
+    if (!matches_etag(x->if_none_match, resp->etag))
         return;
-    a->status = 304;
-    a->static_body = (struct bytes){0};
-    buf_reset(&a->body);
+    resp->status = 304;
+    resp->static_body = (struct bytes){0};
+    buf_reset(&resp->body);
 }
 
 /* ---- dispatch ---- */
@@ -162,7 +163,7 @@ static void refuse_method(struct exchange *x)
 {
     struct buf allow = {0};
 
-    route_allow(&allow, x->match.methods);
+    route_format_methods(&allow, x->match.methods);
     x->response.allow = arena_str(&x->mem, buf_bytes(&allow));
     buf_deinit(&allow);
     response_error(x, 405, "method", "this path accepts %s", x->response.allow);
@@ -188,7 +189,7 @@ void exchange_begin(struct exchange *x, const struct route_table *const *tables,
     if (http_auth_identify(x) != 0)
         return;
     r = route_find(&x->match, tables, x->method, &x->target);
-    if (r == ROUTE_METHOD)
+    if (r == ROUTE_WRONG_METHOD)
         refuse_method(x);
     else if (r != 0 && x->consul)
         response_error(x, 404, "not_found", "there is nothing at this path");
@@ -210,7 +211,7 @@ static bool write_services(struct exchange *x)
     const struct dir_service *s = directory_service_after(d, x->last_service, x->only_node);
 
     for (unsigned n = 1; s; n++) {
-        x->each(x, s);
+        x->write_service(x, s);
         if (n == EXCHANGE_SLICE_SERVICES || x->response.body.len >= end) {
             x->last_service = arena_bytes(&x->mem, s->name);
             return true;
@@ -227,9 +228,9 @@ static void write_slice(struct exchange *x)
     if (!hub->writer)
         hub->writer = x;
     x->state = EXCHANGE_WRITING;
-    x->until_us = hub->now_us;
+    x->deadline_us = hub->now_us;
     if (hub->writer != x) {
-        x->until_us += hub->writing * EXCHANGE_QUEUE_STEP_US;
+        x->deadline_us += hub->writing * EXCHANGE_QUEUE_STEP_US;
     } else if (!write_services(x)) {
         json_close(&x->response.body, x->bracket);
         end_writing(x);
@@ -237,10 +238,10 @@ static void write_slice(struct exchange *x)
     }
 }
 
-void exchange_write(struct exchange *x, const struct ulid *node, exchange_service_fn *each,
-                    char bracket)
+void exchange_write_services(struct exchange *x, const struct ulid *node, exchange_service_fn *each,
+                             char bracket)
 {
-    x->each = each;
+    x->write_service = each;
     x->only_node = node;
     x->last_service = (struct bytes){0};
     x->bracket = bracket;
@@ -254,7 +255,7 @@ void exchange_write(struct exchange *x, const struct ulid *node, exchange_servic
 static void wait_for_directory(struct exchange *x)
 {
     struct directory *d = &x->hub->directory;
-    bool wait = d->number < x->directory_seq && x->hub->now_us < x->until_us;
+    bool wait = d->applied_seq < x->directory_seq && x->hub->now_us < x->deadline_us;
 
     x->state = wait ? EXCHANGE_PARKED : EXCHANGE_READY;
     if (wait)
@@ -265,7 +266,7 @@ void exchange_resume(struct exchange *x)
 {
     directory_unwatch(&x->watcher);
     if (x->key_cache_seq) {
-        if (x->hub->key_cache.number < x->key_cache_seq && x->hub->now_us < x->until_us)
+        if (x->hub->key_cache.applied_seq < x->key_cache_seq && x->hub->now_us < x->deadline_us)
             directory_watch(&x->hub->key_cache.progress, &x->watcher);
         else
             x->state = EXCHANGE_READY;
@@ -275,7 +276,7 @@ void exchange_resume(struct exchange *x)
         wait_for_directory(x);
         return;
     }
-    if (x->each) {
+    if (x->write_service) {
         x->hub->directory.read_failed = false;
         if (!enter_auth(x))
             return;
@@ -322,7 +323,7 @@ static bool respond_from_cache(struct exchange *x, const struct resource *r)
     return true;
 }
 
-bool exchange_blocks(struct exchange *x, struct resource *r)
+bool exchange_await_change(struct exchange *x, struct resource *r)
 {
     uint64_t index = 0;
     kith_time span_us;
@@ -340,18 +341,18 @@ bool exchange_blocks(struct exchange *x, struct resource *r)
     if (index == 0 || (index != r->index && index != r->alt_index))
         return respond_from_cache(x, r);
     x->state = EXCHANGE_PARKED;
-    x->until_us = x->hub->now_us + span_us;
+    x->deadline_us = x->hub->now_us + span_us;
     directory_watch(r, &x->watcher);
     return true;
 }
 
-void exchange_catch_up(struct exchange *x, uint64_t number)
+void exchange_await_key_cache(struct exchange *x, uint64_t number)
 {
-    if (x->hub->key_cache.number >= number)
+    if (x->hub->key_cache.applied_seq >= number)
         return;
     x->key_cache_seq = number;
     x->state = EXCHANGE_PARKED;
-    x->until_us = x->hub->now_us + EXCHANGE_CATCH_UP_US;
+    x->deadline_us = x->hub->now_us + EXCHANGE_CATCH_UP_US;
     directory_watch(&x->hub->key_cache.progress, &x->watcher);
 }
 
@@ -364,7 +365,7 @@ int exchange_enable_polling(struct exchange *x)
     if (!parse_wait(x, &span_us))
         return 1;
     if (x->hub->pollers >= EXCHANGE_POLLERS_MAX) {
-        x->response.retry = "5";
+        x->response.retry_after = "5";
         response_error(x, 429, "busy", "too many requests of this kind are waiting: try again");
         return 1;
     }
@@ -378,17 +379,17 @@ static void schedule_poll(struct exchange *x)
     kith_time interval_us = EXCHANGE_POLL_US + x->hub->pollers * EXCHANGE_POLL_STEP_US;
     uint64_t index;
 
-    if (x->state != EXCHANGE_READY || x->gone || x->hub->now_us >= x->poll_until_us)
+    if (x->state != EXCHANGE_READY || x->disconnected || x->hub->now_us >= x->poll_until_us)
         return;
     bool same = target_number(&x->target, "index", &index) == 0 && x->response.status == 200 &&
                 index == hash_of(buf_bytes(&x->response.body));
 
-    if (!same && !x->unsettled)
+    if (!same && !x->keep_polling)
         return;
     x->polling = true;
     x->hub->pollers++;
     x->state = EXCHANGE_PARKED;
-    x->until_us = kith_time_min(x->hub->now_us + interval_us, x->poll_until_us);
+    x->deadline_us = kith_time_min(x->hub->now_us + interval_us, x->poll_until_us);
 }
 
 /* ---- calling the peer ---- */
@@ -400,7 +401,7 @@ void exchange_call(struct exchange *x, enum wire_kind kind, struct buf payload,
     x->state = EXCHANGE_CALLING;
     if (!x->timeout_us)
         x->timeout_us = EXCHANGE_CALL_US;
-    x->until_us = x->hub->now_us + x->timeout_us;
+    x->deadline_us = x->hub->now_us + x->timeout_us;
     x->call_kind = kind;
     x->call = payload;
     x->on_reply = on_reply;
@@ -443,14 +444,14 @@ static void dispatch_reply(struct exchange *x, enum wire_kind kind, struct bytes
     buf_deinit(&filtered);
     if (!x->directory_seq || x->state != EXCHANGE_READY)
         return;
-    x->until_us = x->hub->now_us + EXCHANGE_CATCH_UP_US;
+    x->deadline_us = x->hub->now_us + EXCHANGE_CATCH_UP_US;
     wait_for_directory(x);
 }
 
 void exchange_handle_reply(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     x->state = EXCHANGE_READY;
-    x->unsettled = false;
+    x->keep_polling = false;
     if (!kind)
         response_error(x, 504, "timeout",
                        "the daemon did not respond in time: the change may have been applied, so "

@@ -108,7 +108,7 @@ enum exchange_state {
 };
 
 /* The client has no valid token, the host token, or an API token: see http_auth.h. */
-enum exchange_identity { EXCHANGE_GUEST, EXCHANGE_OWNER, EXCHANGE_HOLDER };
+enum exchange_identity { EXCHANGE_GUEST, EXCHANGE_HOST_TOKEN, EXCHANGE_API_TOKEN };
 
 struct exchange;
 struct http_stream;
@@ -131,8 +131,8 @@ struct exchange_response {
     unsigned status;
     const char *type; /* Content-Type; static */
     /* Allow and Retry-After, or NULL; static or in the exchange's arena. */
-    const char *allow, *retry;
-    const char *next;                      /* X-Kith-Cursor, the start of the next page; likewise */
+    const char *allow, *retry_after;
+    const char *next_cursor;               /* X-Kith-Cursor, the start of the next page; likewise */
     const char *cookie;                    /* Set-Cookie; likewise */
     const struct response_header *headers; /* static extra headers, terminated by a NULL name */
     struct bytes static_body;              /* sent instead of `body` unless empty */
@@ -161,14 +161,14 @@ struct exchange {
     struct ulid trace;             /* trace id from the traceparent header; zero: none */
     const struct sockaddr *client; /* NULL if unknown */
     enum exchange_identity identity;
-    struct key32 holder;         /* hash of the API token */
-    enum bearer_problem problem; /* why the token is invalid */
-    bool alien_token;            /* the token is unknown and lacks Kith's prefix */
+    struct key32 token_hash;           /* hash of the API token */
+    enum bearer_problem token_problem; /* why the token is invalid */
+    bool non_kith_token;               /* the token is unknown and lacks Kith's prefix */
     bool unfiltered; /* do not filter the peer's reply by permission: only the handler sees it */
     bool handles_failed;        /* the reply callback also gets a `failed` response */
     bool is_local;              /* the client is on this host */
     bool secure;                /* over TLS */
-    bool upgrades;              /* requests a WebSocket upgrade */
+    bool wants_upgrade;         /* requests a WebSocket upgrade */
     bool cross_site;            /* the browser marked the request as cross-site */
     bool consul;                /* below /v1: use Consul's error format */
     bool uses_etag;             /* below /api and /ui */
@@ -177,7 +177,7 @@ struct exchange {
     struct bytes unknown_host;  /* the Host header if allowed_hosts.h rejects it, otherwise empty */
     struct bytes if_none_match; /* empty: none */
     struct bytes last_event;    /* Last-Event-ID; empty: none */
-    bool gone;                  /* the client has disconnected */
+    bool disconnected;          /* the client has disconnected */
     struct exchange_response response;
 
     enum exchange_state state;
@@ -185,24 +185,24 @@ struct exchange {
     bool waited; /* the handler was resumed after a change or a timeout */
     /* Hold the finished response until the key cache has applied this update number. 0: do not wait. */
     uint64_t key_cache_seq;
-    kith_time until_us;         /* deadline of the current wait */
+    kith_time deadline_us;      /* deadline of the current wait */
     kith_time timeout_us;       /* for the peer's reply; 0: EXCHANGE_CALL_US */
     kith_time poll_until_us;    /* 0: call the peer only once */
     bool polling;               /* parked until the next poll */
     struct http_stream *stream; /* http_stream.h */
     exchange_format_fn *format; /* for a plain-text stream; NULL: server-sent events */
-    bool too_costly; /* the client's filter exceeded its step limit, so the body is invalid */
-    bool unsettled;  /* the result is not final: keep polling even without an `index` parameter */
+    bool too_costly;   /* the client's filter exceeded its step limit, so the body is invalid */
+    bool keep_polling; /* the result is not final: keep polling even without an `index` parameter */
     enum wire_kind call_kind; /* kind of the message in `call`, the encoded request to the peer */
     struct buf call;
     exchange_reply_fn *on_reply;
-    uint64_t directory_seq;       /* like key_cache_seq, for the directory */
-    void *work;                   /* the handler's state across replies or slices; in mem */
-    struct worker *worker;        /* see worker.h; may be NULL */
-    exchange_service_fn *each;    /* non-NULL while a long response is unfinished */
-    const struct ulid *only_node; /* list only services on this node; NULL: all */
-    struct bytes last_service;    /* last service written; in mem */
-    char bracket;                 /* closes the long response */
+    uint64_t directory_seq;             /* like key_cache_seq, for the directory */
+    void *work;                         /* the handler's state across replies or slices; in mem */
+    struct worker *worker;              /* see worker.h; may be NULL */
+    exchange_service_fn *write_service; /* non-NULL while a long response is unfinished */
+    const struct ulid *only_node;       /* list only services on this node; NULL: all */
+    struct bytes last_service;          /* last service written; in mem */
+    char bracket;                       /* closes the long response */
 };
 
 void exchange_deinit(struct exchange *x);
@@ -220,7 +220,7 @@ void exchange_handle_reply(struct exchange *x, enum wire_kind kind, struct bytes
 /* Implements blocking queries (the parameters `index` and `wait`) on resource `r`. If this returns true, the handler
  * must return. Then either the exchange is parked and the handler will be called again, or the response is already
  * set, to an error or a cached body (cache.h). */
-bool exchange_blocks(struct exchange *x, struct resource *r);
+bool exchange_await_change(struct exchange *x, struct resource *r);
 
 /* If the request has `wait`, repeats the handler's call to the peer for that long, while the response's hash equals
  * `index` or the reply callback sets x->keep_polling. Returns 0, or 1 after setting an error response. */
@@ -232,7 +232,7 @@ void exchange_call(struct exchange *x, enum wire_kind kind, struct buf payload,
 
 /* Read-your-writes: holds the response until the key cache has applied update `number` (keys_changed.told), for at
  * most EXCHANGE_CATCH_UP_US. */
-void exchange_catch_up(struct exchange *x, uint64_t number);
+void exchange_await_key_cache(struct exchange *x, uint64_t number);
 
 /*
  * Continues a started response in slices: calls `each` for every service on `node` (NULL: on any node) in name
@@ -242,8 +242,8 @@ void exchange_catch_up(struct exchange *x, uint64_t number);
  * response's index or later, and the body is cached only if nothing changed. Only one long response is written at a
  * time, so queued ones hold just their beginning. The response's resource and `node` must outlive the exchange.
  */
-void exchange_write(struct exchange *x, const struct ulid *node, exchange_service_fn *each,
-                    char bracket);
+void exchange_write_services(struct exchange *x, const struct ulid *node, exchange_service_fn *each,
+                             char bracket);
 
 /* Starts a 200 JSON response, and returns its empty body. */
 struct buf *response_json(struct exchange *x);

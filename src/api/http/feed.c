@@ -29,7 +29,7 @@ static bool handle_subscribed(struct feed *f, struct bytes payload)
 
     if (subscribed_decode(&s, payload, /* mem= */ NULL, &err) || s.subscription != FEED_NUMBER)
         return false;
-    f->next_us = f->hub->now_us + FEED_RENEW_US;
+    f->renew_at_us = f->hub->now_us + FEED_RENEW_US;
     return true;
 }
 
@@ -55,7 +55,7 @@ bool feed_handle_message(struct feed *f, enum wire_kind kind, struct bytes paylo
     return ours;
 }
 
-void feed_run(struct feed *f)
+void feed_renew_if_due(struct feed *f)
 {
     struct bytes topic = bytes_str(f->topic);
     struct subscribe request = {.subscription = FEED_NUMBER,
@@ -64,9 +64,9 @@ void feed_run(struct feed *f)
                                 .lease_ms = FEED_LEASE_MS};
     struct buf out = {0};
 
-    if (f->hub->now_us < f->next_us)
+    if (f->hub->now_us < f->renew_at_us)
         return;
-    f->next_us = f->hub->now_us + FEED_RETRY_US;
+    f->renew_at_us = f->hub->now_us + FEED_RETRY_US;
     subscribe_encode(&out, &request);
     (void)peer_rpc_send(f->rpc, WIRE_SUBSCRIBE, buf_bytes(&out), FEED_TIMEOUT_US);
     buf_deinit(&out);

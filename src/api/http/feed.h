@@ -19,11 +19,11 @@ struct feed { /* set the first four fields and zero the rest */
     const char *topic;
     feed_message_fn *on_message;
     uint64_t received, acked; /* message counts */
-    kith_time next_us;        /* when to subscribe or renew next */
+    kith_time renew_at_us;    /* when to subscribe or renew next */
 };
 
 /* Subscribes, or renews the lease, when that is due. */
-void feed_run(struct feed *f);
+void feed_renew_if_due(struct feed *f);
 /* Handles a message from the peer. Returns false if it is not for this subscription. */
 bool feed_handle_message(struct feed *f, enum wire_kind kind, struct bytes payload);
 

@@ -49,12 +49,12 @@ struct http {
 static kith_time lookup_file_age_us(void *arg)
 {
     struct http *h = arg;
-    struct mapper_ref use;
+    struct mapper_ref ref;
 
-    if (mapper_enter(h->lookup_file, /* hash= */ 0, &use) != 0)
+    if (mapper_enter(h->lookup_file, /* hash= */ 0, &ref) != 0)
         return UNKNOWN_AGE_US;
-    mapper_leave(h->lookup_file, &use);
-    return use.age_us;
+    mapper_leave(h->lookup_file, &ref);
+    return ref.age_us;
 }
 
 /* The log may have been rotated, or the certificate renewed. */
@@ -77,19 +77,19 @@ static void on_watcher_woken(void *arg, struct watcher *w)
 {
     struct http *h = arg;
 
-    server_woken(h->server, w);
+    server_on_watcher_woken(h->server, w);
 }
 
 static int read_service(void *arg, struct bytes name, struct arena *mem, struct lookup_service *ret)
 {
     struct http *h = arg;
-    struct mapper_ref use;
-    int problem = mapper_enter(h->lookup_file, /* hash= */ 0, &use);
+    struct mapper_ref ref;
+    int problem = mapper_enter(h->lookup_file, /* hash= */ 0, &ref);
 
     if (problem)
         return problem;
-    problem = lookup_read_service(use.map, bytes_str(HTTP_SPACE), name, mem, ret);
-    mapper_leave(h->lookup_file, &use);
+    problem = lookup_read_service(ref.map, bytes_str(HTTP_SPACE), name, mem, ret);
+    mapper_leave(h->lookup_file, &ref);
     return problem;
 }
 
@@ -103,7 +103,8 @@ static zsock_t *new_feed_socket(void)
     return end;
 }
 
-static void open_feed(const struct http *h, const char *what, zsock_t **ret_in, zsock_t **ret)
+static void open_socket_pair(const struct http *h, const char *what, zsock_t **ret_in,
+                             zsock_t **ret)
 {
     char name[64];
 
@@ -161,7 +162,7 @@ struct http *http_open(const struct http_config *config, struct buf *why)
     h->hub = (struct hub){.lookup_file = h->lookup_file,
                           .self = config->self,
                           .name = config->name,
-                          .address = server_address(config->addresses[0]),
+                          .address = server_strip_scheme(config->addresses[0]),
                           .version = config->version,
                           .datacenter = config->datacenter,
                           .token = config->token,
@@ -183,20 +184,20 @@ struct http *http_open(const struct http_config *config, struct buf *why)
     event_feed_init(&h->event_feed, &h->hub);
     h->hub.event_feed = &h->event_feed;
     event_list_init(&h->hub.events, &h->hub.directory);
-    open_feed(h, "feed", &h->feed_in, &h->feed);
-    open_feed(h, "keys", &h->keys_in, &h->keys);
+    open_socket_pair(h, "feed", &h->feed_in, &h->feed);
+    open_socket_pair(h, "keys", &h->keys_in, &h->keys);
     if (open_log(h, why) == 0 && open_tls(h, why) == 0 && open_server(h, why) == 0)
         return h;
     http_stop(h);
     return NULL;
 }
 
-zsock_t *http_feed(struct http *h)
+zsock_t *http_lookup_socket(struct http *h)
 {
     return h->feed_in;
 }
 
-zsock_t *http_keys(struct http *h)
+zsock_t *http_key_socket(struct http *h)
 {
     return h->keys_in;
 }
@@ -254,7 +255,7 @@ static void update_rolebook(struct hub *hub, const struct effect_keys *e)
             issuer_cache_forget(hub->issuers, e->access[i].key);
     }
     if (e->access_n || !hub->roles.index)
-        directory_change(&hub->directory, &hub->roles);
+        directory_bump_index(&hub->directory, &hub->roles);
     /* `whole` ends the snapshot. Roles and tokens are sent before any key or session. */
     if (e->whole || e->keys_n || e->sessions_n)
         hub->rolebook_loading = false;
@@ -323,7 +324,7 @@ static void handle_sighup(struct http *h, int hangup_fd)
 
 static kith_time next_deadline(const struct http *h)
 {
-    kith_time at_us = kith_time_min(server_deadline(h->server), h->topic.next_us);
+    kith_time at_us = kith_time_min(server_deadline(h->server), h->topic.renew_at_us);
 
     at_us = kith_time_min(at_us, event_feed_deadline(&h->event_feed));
     return kith_time_min(at_us, messages_deadline(&h->messages));
@@ -343,7 +344,7 @@ static void run_http_actor(zsock_t *pipe, void *arg)
     pollset_add(&set, &keys, zsock_resolve(h->keys), /* on_ready= */ NULL, /* arg= */ NULL);
     pollset_add(&set, &replies, peer_rpc_socket(h->rpc), /* on_ready= */ NULL, /* arg= */ NULL);
     pollset_add_fd(&set, &hangup, hangup_fd, /* on_ready= */ NULL, /* arg= */ NULL);
-    server_join(h->server, &set);
+    server_add_to_pollset(h->server, &set);
     zsock_signal(pipe, 0);
     while (!end) {
         pollset_wait(&set, next_deadline(h));
@@ -359,14 +360,14 @@ static void run_http_actor(zsock_t *pipe, void *arg)
         if (pollset_ready(&hangup))
             handle_sighup(h, hangup_fd);
         server_run(h->server);
-        feed_run(&h->topic);
-        messages_run(&h->messages);
+        feed_renew_if_due(&h->topic);
+        messages_renew_leases(&h->messages);
         event_feed_poll(&h->event_feed);
-        if (peer_rpc_has_sent(h->rpc))
+        if (peer_rpc_take_sent_flag(h->rpc))
             pollset_touch(&replies);
         access_log_flush(h->log);
     }
-    server_leave(h->server);
+    server_remove_from_pollset(h->server);
     pollset_remove(&hangup);
     close(hangup_fd);
     pollset_remove(&replies);
@@ -382,7 +383,7 @@ void http_start(struct http *h, void *context)
     h->rpc = peer_rpc_new(context);
     h->server_config.rpc = h->rpc;
     h->messages.rpc = h->rpc;
-    h->event_feed.ask = h->rpc;
+    h->event_feed.rpc = h->rpc;
     h->topic = (struct feed){.hub = &h->hub,
                              .rpc = h->rpc,
                              .topic = h->config->topic,

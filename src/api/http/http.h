@@ -47,9 +47,9 @@ struct http *http_open(const struct http_config *config, struct buf *why);
 
 /* The socket to which the lookup file's writer forwards its jobs (daemon/shell_lookups.h). http_stop() closes it, so
  * stop that thread first. */
-zsock_t *http_feed(struct http *h);
-/* Like http_feed(), for the peer thread's jobs about keys (daemon/loop.h). */
-zsock_t *http_keys(struct http *h);
+zsock_t *http_lookup_socket(struct http *h);
+/* Like http_lookup_socket(), for the peer thread's jobs about keys (daemon/loop.h). */
+zsock_t *http_key_socket(struct http *h);
 
 /* Starts the thread. `context` comes from daemon/net/transport.h, and must stay valid until http_stop(). */
 void http_start(struct http *h, void *context);

@@ -25,24 +25,26 @@ bool http_auth_is_host_token(const struct exchange *x, struct bytes token)
     return !differ;
 }
 
-static enum bearer_problem resolve_holder(struct exchange *x)
+static enum bearer_problem resolve_api_token(struct exchange *x)
 {
-    return rolebook_token_subject(&x->hub->rolebook, &x->holder, clock_wall_us(), &x->hub->subject);
+    return rolebook_token_subject(&x->hub->rolebook, &x->token_hash, clock_wall_us(),
+                                  &x->hub->subject);
 }
 
 static void identify_by_token(struct exchange *x, struct bytes token)
 {
     if (http_auth_is_host_token(x, token)) {
-        x->identity = EXCHANGE_OWNER;
+        x->identity = EXCHANGE_HOST_TOKEN;
         return;
     }
-    x->problem = bearer_hash_text(&x->holder, token, &x->hub->cluster);
-    if (x->problem == BEARER_FOREIGN && ulid_is_zero(&x->hub->cluster))
-        x->problem = BEARER_UNKNOWN; /* the cluster id has not reached this thread yet */
-    if (!x->problem)
-        x->problem = resolve_holder(x);
-    x->alien_token = x->problem == BEARER_UNKNOWN && !bytes_starts(token, bytes_str(BEARER_PREFIX));
-    x->identity = x->problem ? EXCHANGE_GUEST : EXCHANGE_HOLDER;
+    x->token_problem = bearer_hash_text(&x->token_hash, token, &x->hub->cluster);
+    if (x->token_problem == BEARER_FOREIGN && ulid_is_zero(&x->hub->cluster))
+        x->token_problem = BEARER_UNKNOWN; /* the cluster id has not reached this thread yet */
+    if (!x->token_problem)
+        x->token_problem = resolve_api_token(x);
+    x->non_kith_token =
+        x->token_problem == BEARER_UNKNOWN && !bytes_starts(token, bytes_str(BEARER_PREFIX));
+    x->identity = x->token_problem ? EXCHANGE_GUEST : EXCHANGE_API_TOKEN;
 }
 
 /* A browser also sends the cookie to other ports of this host, so the session key is required too. A session whose
@@ -56,10 +58,11 @@ static void identify_by_session(struct exchange *x)
         !session_has_key(x->session, key, x->hub->token))
         return;
     if (session_is_valid(x->session, x->hub->token, clock_wall_us()))
-        x->identity = EXCHANGE_OWNER;
-    else if (session_holder(&x->holder, x->session, x->hub->token, clock_wall_us()) &&
-             !resolve_holder(x))
-        x->identity = EXCHANGE_HOLDER;
+        x->identity = EXCHANGE_HOST_TOKEN;
+    else if (session_verify_api_cookie(&x->token_hash, x->session, x->hub->token,
+                                       clock_wall_us()) &&
+             !resolve_api_token(x))
+        x->identity = EXCHANGE_API_TOKEN;
 }
 
 struct bytes http_auth_token(const struct exchange *x)
@@ -88,15 +91,15 @@ int http_auth_identify(struct exchange *x)
 
 enum bearer_problem http_auth_sign_in(struct exchange *x, struct bytes token)
 {
-    x->problem = BEARER_GOOD;
+    x->token_problem = BEARER_GOOD;
     identify_by_token(x, token);
-    return x->problem;
+    return x->token_problem;
 }
 
 static bool uses_roles(const struct exchange *x)
 {
-    return x->identity == EXCHANGE_HOLDER ||
-           (x->identity == EXCHANGE_GUEST && x->hub->rolebook.anonymous);
+    return x->identity == EXCHANGE_API_TOKEN ||
+           (x->identity == EXCHANGE_GUEST && x->hub->rolebook.has_anonymous);
 }
 
 /* Returns the client's roles, or NULL if roles do not apply to it. The result is valid until another exchange is
@@ -105,10 +108,10 @@ static const struct authority_subject *resolve_subject(struct exchange *x)
 {
     if (!uses_roles(x))
         return NULL;
-    if (x->identity == EXCHANGE_HOLDER)
-        x->problem = resolve_holder(x);
+    if (x->identity == EXCHANGE_API_TOKEN)
+        x->token_problem = resolve_api_token(x);
     else
-        rolebook_anonymous(&x->hub->rolebook, &x->hub->subject);
+        rolebook_anon_subject(&x->hub->rolebook, &x->hub->subject);
     return &x->hub->subject;
 }
 
@@ -116,7 +119,7 @@ static const struct authority_subject *resolve_subject(struct exchange *x)
 
 static struct bytes client_address(const struct exchange *x, char text[INET6_ADDRSTRLEN])
 {
-    listen_address(text, INET6_ADDRSTRLEN, x->client);
+    listen_format_address(text, INET6_ADDRSTRLEN, x->client);
     return bytes_str(text);
 }
 
@@ -135,10 +138,10 @@ static void report_denial(struct exchange *x, const struct authority_subject *wh
         hub->unreported++;
         return;
     }
-    if (x->method == METHOD_GET) /* route_allow() would print "GET, HEAD" */
+    if (x->method == METHOD_GET) /* route_format_methods() would print "GET, HEAD" */
         buf_str(&verb, "GET");
     else
-        route_allow(&verb, x->method);
+        route_format_methods(&verb, x->method);
     buf_printf(&verb, " %s", x->match.route->path);
     decision.verb = wire_text_clip(buf_bytes(&verb), ACCESS_DECISION_VERB_MAX);
     decision.from = client_address(x, client);
@@ -170,11 +173,11 @@ void http_auth_refuse_token(struct exchange *x, enum bearer_problem problem)
     bool known = problem == BEARER_EXPIRED || problem == BEARER_REVOKED;
 
     if (known)
-        (void)resolve_holder(x);
+        (void)resolve_api_token(x);
     report_denial(x, known ? &x->hub->subject : NULL,
                   (struct access_decision){.why = bytes_str(why), .bad_token = true});
     response_error(x, 403, "not_allowed", "%s%s", x->consul ? "ACL not found: " : "",
-                   x->alien_token ? NEEDS_TOKEN : why);
+                   x->non_kith_token ? NEEDS_TOKEN : why);
 }
 
 void http_auth_refuse_login(struct exchange *x, const char *why)
@@ -203,7 +206,7 @@ bool http_auth_may_sign_in(struct exchange *x)
 }
 
 /* True if the request needs no token, leaving aside the role anonymous. */
-static bool is_for_guests(const struct exchange *x)
+static bool needs_no_token(const struct exchange *x)
 {
     return !x->hub->token.len || (x->is_local && x->match.route->effect == ROUTE_READS);
 }
@@ -216,7 +219,7 @@ static int enforce_rate_limit(struct exchange *x)
     if (authority_count_request(who, x->hub->now_us))
         return 0;
     report_denial(x, who, (struct access_decision){.why = bytes_str(why)});
-    x->response.retry = "1";
+    x->response.retry_after = "1";
     response_error(x, 429, "busy", "%s", why);
     return 1;
 }
@@ -228,20 +231,21 @@ int http_auth_admit(struct exchange *x)
 
     if (effect == ROUTE_OPEN)
         return 0;
-    if (x->hub->rolebook_loading && x->identity != EXCHANGE_OWNER) {
+    if (x->hub->rolebook_loading && x->identity != EXCHANGE_HOST_TOKEN) {
         response_error(x, 503, "not_ready", "this host is starting: try again in a moment");
         return 1;
     }
-    if ((change || x->upgrades) && x->cross_site)
+    if ((change || x->wants_upgrade) && x->cross_site)
         return refuse_request(x, "cross-site changes and streams are not allowed");
     if (change && x->hub->token.len && !x->is_local && !x->secure)
         return refuse_request(x, "changes from another host require TLS: the token would cross the "
                                  "network unencrypted");
-    if (x->problem && !(x->alien_token && is_for_guests(x) && !x->hub->rolebook.anonymous)) {
-        http_auth_refuse_token(x, x->problem);
+    if (x->token_problem &&
+        !(x->non_kith_token && needs_no_token(x) && !x->hub->rolebook.has_anonymous)) {
+        http_auth_refuse_token(x, x->token_problem);
         return 1;
     }
-    if (x->identity == EXCHANGE_GUEST && !is_for_guests(x) && !(x->is_local && uses_roles(x)))
+    if (x->identity == EXCHANGE_GUEST && !needs_no_token(x) && !(x->is_local && uses_roles(x)))
         return refuse_request(x, NEEDS_TOKEN);
     return uses_roles(x) ? enforce_rate_limit(x) : 0;
 }
@@ -252,8 +256,8 @@ enum bearer_problem http_auth_enter(struct exchange *x)
         return BEARER_GOOD;
     const struct authority_subject *who = resolve_subject(x);
 
-    if (x->identity == EXCHANGE_HOLDER && x->problem)
-        return x->problem;
+    if (x->identity == EXCHANGE_API_TOKEN && x->token_problem)
+        return x->token_problem;
     x->hub->directory.who = authority_is_admin(who) ? NULL : who;
     x->hub->directory.filtered = false;
     return BEARER_GOOD;
@@ -301,7 +305,8 @@ bool http_auth_check_route(struct exchange *x)
 {
     struct access_rule need;
 
-    return !x->hub->directory.who || !route_needs(&need, &x->match, bytes_str(x->hub->name)) ||
+    return !x->hub->directory.who ||
+           !route_get_permission(&need, &x->match, bytes_str(x->hub->name)) ||
            http_auth_require(x, need.may, need.on);
 }
 
@@ -325,8 +330,8 @@ bool http_auth_wrap(const struct exchange *x, struct buf *out)
                         .anonymous = by_roles && x->identity == EXCHANGE_GUEST,
                         .from = client_address(x, client)};
 
-    if (by_roles && x->identity == EXCHANGE_HOLDER)
-        b.holder = x->holder;
+    if (by_roles && x->identity == EXCHANGE_API_TOKEN)
+        b.holder = x->token_hash;
     if (b.payload.len > BEARING_PAYLOAD_MAX) /* the peer rejects the empty payload */
         b.payload.len = 0;
     bearing_encode(out, &b);

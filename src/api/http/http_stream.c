@@ -7,7 +7,7 @@
 #include "lib/base/json_writer.h"
 #include "lib/base/mem.h"
 
-struct follow {
+struct service_watch {
     struct watcher watcher;
     struct bytes name;
 };
@@ -25,12 +25,12 @@ struct http_stream {
     bool members, all;
     struct watcher
         main_watcher; /* watches the members, everything, the mailbox or the event feed */
-    struct follow *follows;
+    struct service_watch *follows;
     unsigned follows_n;
     struct mailbox *mailbox;       /* set for a topic stream, which follows nothing else */
     struct event_feed *event_feed; /* set for an event stream */
     struct watcher lookups;        /* event stream: watches for changed services */
-    uint64_t changed;              /* event stream: `changed` has been sent up to this index */
+    uint64_t changed_index;        /* event stream: `changed` has been sent up to this index */
     const char *end_reason;
     bool ended;
     struct arena mem;
@@ -46,7 +46,7 @@ static void start_snapshot(struct http_stream *s)
 
 static size_t arena_size_for(const struct bytes *names, unsigned n)
 {
-    size_t size = ARENA_ALIGNED_SIZE(n * sizeof(struct follow));
+    size_t size = ARENA_ALIGNED_SIZE(n * sizeof(struct service_watch));
 
     for (unsigned i = 0; i < n; i++)
         size += ARENA_ALIGNED_SIZE(names[i].len);
@@ -71,7 +71,7 @@ struct http_stream *http_stream_new(struct hub *hub, const struct bytes *names, 
     return s;
 }
 
-struct http_stream *http_stream_of_messages(struct hub *hub, struct mailbox *mailbox)
+struct http_stream *http_stream_new_topics(struct hub *hub, struct mailbox *mailbox)
 {
     struct http_stream *s = mem_alloc(sizeof(*s));
 
@@ -80,13 +80,13 @@ struct http_stream *http_stream_of_messages(struct hub *hub, struct mailbox *mai
     return s;
 }
 
-struct http_stream *http_stream_of_events(struct hub *hub)
+struct http_stream *http_stream_new_events(struct hub *hub)
 {
     struct http_stream *s = mem_alloc(sizeof(*s));
 
     s->hub = hub;
     s->event_feed = hub->event_feed;
-    s->changed = hub->directory.index;
+    s->changed_index = hub->directory.index;
     event_feed_follow(s->event_feed);
     return s;
 }
@@ -149,7 +149,7 @@ static void open_message(struct http_stream_message *m, const char *name, uint64
     m->name = name;
     m->position = index;
     json_open(&m->json, '{');
-    json_unsigned_of(&m->json, "index", index);
+    json_put_unsigned(&m->json, "index", index);
 }
 
 static void write_service(struct http_stream *s, struct bytes name, uint64_t index,
@@ -158,9 +158,9 @@ static void write_service(struct http_stream *s, struct bytes name, uint64_t ind
     if (!directory_permits(&s->hub->directory, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, name))
         return;
     open_message(m, "service", index);
-    json_text_of(&m->json, "service", name);
+    json_put_text(&m->json, "service", name);
     json_name(&m->json, "endpoints");
-    show_endpoints(&m->json, directory_service(&s->hub->directory, name));
+    show_endpoints(&m->json, directory_read_service(&s->hub->directory, name));
     json_close(&m->json, '}');
 }
 
@@ -183,7 +183,7 @@ static void write_end(struct http_stream *s, struct http_stream_message *m)
     m->name = "end";
     m->position = 0;
     json_open(&m->json, '{');
-    json_string_of(&m->json, "text", s->end_reason);
+    json_put_string(&m->json, "text", s->end_reason);
     json_close(&m->json, '}');
     s->ended = true;
 }
@@ -262,16 +262,16 @@ static bool next_change(struct http_stream *s, struct http_stream_message *m)
 /* Registered endpoints can change without the peer recording an event. */
 static bool next_lookup_change(struct http_stream *s, struct http_stream_message *m)
 {
-    const struct dir_name *n = directory_changed_after(&s->hub->directory, s->changed);
+    const struct dir_name *n = directory_changed_after(&s->hub->directory, s->changed_index);
 
     if (!n)
         return false;
-    s->changed = n->resource.index;
+    s->changed_index = n->resource.index;
     if (!directory_permits(&s->hub->directory, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
         return true;
-    open_message(m, "changed", s->changed);
+    open_message(m, "changed", s->changed_index);
     m->position = 0;
-    json_text_of(&m->json, "service", n->name);
+    json_put_text(&m->json, "service", n->name);
     json_close(&m->json, '}');
     return true;
 }
@@ -353,7 +353,7 @@ bool http_stream_next(struct http_stream *s, struct http_stream_message *m)
     return produced || s->end_reason;
 }
 
-void http_stream_sleep(struct http_stream *s, void *owner)
+void http_stream_watch(struct http_stream *s, void *owner)
 {
     struct directory *d = &s->hub->directory;
 
@@ -362,7 +362,7 @@ void http_stream_sleep(struct http_stream *s, void *owner)
         directory_watch(mailbox_resource(s->mailbox), &s->main_watcher);
     if (s->event_feed) {
         s->lookups.owner = owner;
-        directory_watch(&s->event_feed->any, &s->main_watcher);
+        directory_watch(&s->event_feed->resource, &s->main_watcher);
         directory_watch(&d->any, &s->lookups);
     }
     if (s->members)

@@ -34,9 +34,9 @@ struct mailbox;
 struct http_stream *http_stream_new(struct hub *hub, const struct bytes *names, unsigned names_n,
                                     bool members);
 /* Streams topic messages (messages.h). Takes ownership of the mailbox. */
-struct http_stream *http_stream_of_messages(struct hub *hub, struct mailbox *mailbox);
+struct http_stream *http_stream_new_topics(struct hub *hub, struct mailbox *mailbox);
 /* Streams cluster events. `begin` carries the starting position, and is sent again if events were missed. */
-struct http_stream *http_stream_of_events(struct hub *hub);
+struct http_stream *http_stream_new_events(struct hub *hub);
 void http_stream_free(struct http_stream *s); /* accepts NULL */
 
 /* Limits the stream to what the exchange's client may see, and ends it when the client's token becomes invalid. */
@@ -57,6 +57,6 @@ bool http_stream_next(struct http_stream *s, struct http_stream_message *ret);
 bool http_stream_has_ended(const struct http_stream *s);
 
 /* Arranges a call of directory_host.woken, with `owner` in the watcher, when more messages may be available. */
-void http_stream_sleep(struct http_stream *s, void *owner);
+void http_stream_watch(struct http_stream *s, void *owner);
 
 #endif

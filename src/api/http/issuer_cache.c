@@ -15,7 +15,7 @@
 
 struct entry {
     struct entry *next;
-    struct buf name, url, applied; /* copied from the issuer's row */
+    struct buf name, url, row_keys; /* copied from the issuer's row */
     bool refresh;
     struct buf keys, problem;
     json_t *metadata;
@@ -30,7 +30,7 @@ struct issuer_cache {
 
 struct fetch {
     struct arena mem;
-    const char *url, *applied, *known;
+    const char *url, *row_keys, *known_keys;
     const char *dir, *path; /* `path` is NULL if the keys cannot be saved */
     bool with_keys;
     json_t *metadata;
@@ -41,17 +41,18 @@ struct fetch {
 /* ---- saved keys ---- */
 
 /* NULL: the name is not safe in a path. `kith` creates no such issuer. */
-static const char *path_of(const struct issuer_cache *c, struct bytes name, struct arena *mem)
+static const char *make_keys_path(const struct issuer_cache *c, struct bytes name,
+                                  struct arena *mem)
 {
-    return label_ok(name) ? arena_printf(mem, "%s/" BYTES_FMT ".json",
-                                         arena_str(mem, buf_bytes(&c->dir)), BYTES_ARG(name))
-                          : NULL;
+    return label_is_valid(name) ? arena_printf(mem, "%s/" BYTES_FMT ".json",
+                                               arena_str(mem, buf_bytes(&c->dir)), BYTES_ARG(name))
+                                : NULL;
 }
 
 static void save_keys(struct fetch *f)
 {
     json_t *saved =
-        json_pack("{ss ss ss}", "url", f->url, "applied", f->applied, "keys", buf_cstr(&f->keys));
+        json_pack("{ss ss ss}", "url", f->url, "applied", f->row_keys, "keys", buf_cstr(&f->keys));
     char *text = json_dumps(saved, JSON_COMPACT);
     int r = file_make_directory(f->dir, 0700);
 
@@ -68,14 +69,14 @@ static void load_keys(const struct issuer_cache *c, struct entry *e)
 {
     struct arena mem = {0};
     struct buf text = {0};
-    const char *path = e->refresh ? path_of(c, buf_bytes(&e->name), &mem) : NULL;
+    const char *path = e->refresh ? make_keys_path(c, buf_bytes(&e->name), &mem) : NULL;
     json_t *saved = path && file_read(&text, path, SAVED_MAX) == 0
                         ? json_loads(buf_cstr(&text), 0, /* error= */ NULL)
                         : NULL;
-    bool current = saved && bytes_equal_str(buf_bytes(&e->url), oidc_text(saved, "url")) &&
-                   bytes_equal_str(buf_bytes(&e->applied), oidc_text(saved, "applied"));
+    bool current = saved && bytes_equal_str(buf_bytes(&e->url), oidc_get_string(saved, "url")) &&
+                   bytes_equal_str(buf_bytes(&e->row_keys), oidc_get_string(saved, "applied"));
 
-    buf_str(&e->keys, current ? oidc_text(saved, "keys") : buf_cstr(&e->applied));
+    buf_str(&e->keys, current ? oidc_get_string(saved, "keys") : buf_cstr(&e->row_keys));
     json_decref(saved);
     buf_deinit(&text);
     arena_deinit(&mem);
@@ -90,7 +91,7 @@ static void run_fetch(void *data)
     f->metadata = oidc_discover(f->url, &f->problem);
     if (f->metadata && f->with_keys &&
         oidc_fetch_keys(&f->keys, f->metadata, &f->max_age_s, &f->problem) && f->path &&
-        !bytes_equal_str(buf_bytes(&f->keys), f->known))
+        !bytes_equal_str(buf_bytes(&f->keys), f->known_keys))
         save_keys(f);
 }
 
@@ -141,7 +142,7 @@ static void collect_fetch(struct entry *e)
 
 /* ---- entries ---- */
 
-static struct entry **link_of(struct issuer_cache *c, struct bytes name)
+static struct entry **find_entry_link(struct issuer_cache *c, struct bytes name)
 {
     struct entry **link = &c->entries;
 
@@ -159,18 +160,18 @@ static void remove_entry(struct entry **link)
     json_decref(e->metadata);
     buf_deinit(&e->name);
     buf_deinit(&e->url);
-    buf_deinit(&e->applied);
+    buf_deinit(&e->row_keys);
     buf_deinit(&e->keys);
     buf_deinit(&e->problem);
     mem_free(e);
 }
 
-static struct entry *entry_of(struct issuer_cache *c, const struct login_row *row)
+static struct entry *get_or_create_entry(struct issuer_cache *c, const struct login_row *row)
 {
-    struct entry **link = link_of(c, row->name), *e = *link;
+    struct entry **link = find_entry_link(c, row->name), *e = *link;
 
     if (e && e->refresh == row->refresh && bytes_equal(buf_bytes(&e->url), row->issuer) &&
-        bytes_equal(buf_bytes(&e->applied), row->keys)) {
+        bytes_equal(buf_bytes(&e->row_keys), row->keys)) {
         collect_fetch(e);
         return e;
     }
@@ -182,7 +183,7 @@ static struct entry *entry_of(struct issuer_cache *c, const struct login_row *ro
     e->refresh = row->refresh;
     replace_text(&e->name, row->name);
     replace_text(&e->url, row->issuer);
-    replace_text(&e->applied, row->keys);
+    replace_text(&e->row_keys, row->keys);
     load_keys(c, e);
     return e;
 }
@@ -205,7 +206,7 @@ void issuer_cache_free(struct issuer_cache *c)
 
 struct issuer_state issuer_cache_get(struct issuer_cache *c, const struct login_row *row)
 {
-    const struct entry *e = entry_of(c, row);
+    const struct entry *e = get_or_create_entry(c, row);
 
     return (struct issuer_state){.keys = buf_bytes(&e->keys),
                                  .metadata = e->metadata,
@@ -216,17 +217,17 @@ struct issuer_state issuer_cache_get(struct issuer_cache *c, const struct login_
 
 void issuer_cache_refresh(struct issuer_cache *c, const struct login_row *row, kith_time now_us)
 {
-    struct entry *e = entry_of(c, row);
+    struct entry *e = get_or_create_entry(c, row);
 
     if (e->fetch || (e->started_us && now_us < e->started_us + ISSUER_FETCH_GAP_US))
         return;
     struct fetch *f = mem_alloc(sizeof(*f));
 
     f->url = arena_str(&f->mem, row->issuer);
-    f->applied = arena_str(&f->mem, row->keys);
-    f->known = arena_str(&f->mem, buf_bytes(&e->keys));
+    f->row_keys = arena_str(&f->mem, row->keys);
+    f->known_keys = arena_str(&f->mem, buf_bytes(&e->keys));
     f->dir = arena_str(&f->mem, buf_bytes(&c->dir));
-    f->path = path_of(c, row->name, &f->mem);
+    f->path = make_keys_path(c, row->name, &f->mem);
     f->with_keys = row->refresh;
     f->max_age_s = ISSUER_MAX_AGE_US / KITH_SEC;
     e->started_us = now_us;
@@ -235,9 +236,9 @@ void issuer_cache_refresh(struct issuer_cache *c, const struct login_row *row, k
 
 void issuer_cache_forget(struct issuer_cache *c, struct bytes name)
 {
-    struct entry **link = link_of(c, name);
+    struct entry **link = find_entry_link(c, name);
     struct arena mem = {0};
-    const char *path = path_of(c, name, &mem);
+    const char *path = make_keys_path(c, name, &mem);
 
     if (*link)
         remove_entry(link);

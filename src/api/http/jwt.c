@@ -94,7 +94,7 @@ static bool is_signed_by(const json_t *jwk, const struct algorithm *a, struct by
     return good;
 }
 
-static bool is_absent_or(const json_t *jwk, const char *name, struct bytes wanted)
+static bool is_absent_or_equal(const json_t *jwk, const char *name, struct bytes wanted)
 {
     return !json_object_get(jwk, name) || bytes_equal(string_member(jwk, name), wanted);
 }
@@ -103,9 +103,9 @@ static bool is_candidate_key(const json_t *jwk, const struct algorithm *a, struc
 {
     return bytes_equal_str(string_member(jwk, "kty"), a->kind) &&
            (!a->curve_name || bytes_equal_str(string_member(jwk, "crv"), a->curve_name)) &&
-           is_absent_or(jwk, "use", bytes_str("sig")) &&
-           is_absent_or(jwk, "alg", bytes_str(a->name)) &&
-           (!id.len || is_absent_or(jwk, "kid", id));
+           is_absent_or_equal(jwk, "use", bytes_str("sig")) &&
+           is_absent_or_equal(jwk, "alg", bytes_str(a->name)) &&
+           (!id.len || is_absent_or_equal(jwk, "kid", id));
 }
 
 /* Returns NULL if the signature is valid, otherwise the reason. */
@@ -144,7 +144,7 @@ static bool has_audience(const json_t *claims, struct bytes client)
     json_array_foreach(audience, i, one)
     {
         if (bytes_equal(text_of(one), client))
-            return json_array_size(audience) == 1 || is_absent_or(claims, "azp", client);
+            return json_array_size(audience) == 1 || is_absent_or_equal(claims, "azp", client);
     }
     return bytes_equal(text_of(audience), client);
 }

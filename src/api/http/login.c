@@ -23,11 +23,12 @@ typedef void login_step(struct exchange *x, struct login *l, const struct login_
 struct login {
     struct bytes issuer, id_token;
     struct oidc_grant grant;
-    login_accepted *accepted;
-    login_discovered *discovered;
+    login_accepted_fn *accepted;
+    login_discovered_fn *discovered;
     login_step *step; /* runs when the login is resumed */
     login_step *after_fetch;
-    kith_time since_us, until_us; /* start of the login, and deadline of its wait for a fetch */
+    kith_time started_us,
+        deadline_us; /* start of the login, and deadline of its wait for a fetch */
 };
 
 struct redemption {
@@ -43,28 +44,28 @@ static atomic_uint redemptions; /* not in the hub, which a thread may outlive */
 static const char *format_reason(struct exchange *x, const char *what, struct bytes detail)
 {
     return arena_printf(&x->mem, "%s%s", what,
-                        arena_str(&x->mem, wire_text_make(&x->mem, detail, REASON_MAX)));
+                        arena_str(&x->mem, wire_text_sanitize(&x->mem, detail, REASON_MAX)));
 }
 
 static void refuse_as_busy(struct exchange *x)
 {
-    x->response.retry = "1";
+    x->response.retry_after = "1";
     response_error(x, 429, "busy",
                    "too many logins are in progress on this host: try again, or use another host");
 }
 
-static struct bytes fetch_problem(const struct login *l, const struct issuer_state *state)
+static struct bytes describe_fetch_error(const struct login *l, const struct issuer_state *state)
 {
-    return state->fetched_us < l->since_us ? bytes_str("the issuer does not respond")
-                                           : state->problem;
+    return state->fetched_us < l->started_us ? bytes_str("the issuer does not respond")
+                                             : state->problem;
 }
 
 /* ---- waiting for the issuer ---- */
 
 static void poll_fetch(struct exchange *x, struct login *l, const struct login_row *issuer)
 {
-    if (x->hub->now_us >= l->until_us ||
-        issuer_cache_get(x->hub->issuers, issuer).fetched_us >= l->since_us) {
+    if (x->hub->now_us >= l->deadline_us ||
+        issuer_cache_get(x->hub->issuers, issuer).fetched_us >= l->started_us) {
         l->after_fetch(x, l, issuer);
         return;
     }
@@ -77,7 +78,7 @@ static void await_fetch(struct exchange *x, struct login *l, const struct login_
 {
     l->step = poll_fetch;
     l->after_fetch = then;
-    l->until_us = x->hub->now_us + timeout_us;
+    l->deadline_us = x->hub->now_us + timeout_us;
     poll_fetch(x, l, issuer);
 }
 
@@ -113,7 +114,7 @@ static void verify_or_refuse(struct exchange *x, struct login *l, const struct l
     if (!why)
         return;
     struct issuer_state state = issuer_cache_get(x->hub->issuers, issuer);
-    struct bytes problem = fetch_problem(l, &state);
+    struct bytes problem = describe_fetch_error(l, &state);
     const char *advice =
         !issuer->refresh ? "; if the issuer has new keys, run `kith issuer apply` again"
         : problem.len    ? format_reason(x, "; this host cannot fetch the issuer's keys: ", problem)
@@ -250,9 +251,9 @@ static void use_metadata(struct exchange *x, struct login *l, const struct login
     struct buf payload = {0};
 
     if (!state.metadata) {
-        response_error(
-            x, 503, "not_ready", "%s",
-            format_reason(x, "this host cannot reach the issuer: ", fetch_problem(l, &state)));
+        response_error(x, 503, "not_ready", "%s",
+                       format_reason(x, "this host cannot reach the issuer: ",
+                                     describe_fetch_error(l, &state)));
     } else if (l->discovered) {
         l->discovered(x, state.metadata);
     } else if (issuer->client_secret.len) {
@@ -296,12 +297,12 @@ static void begin_login(struct exchange *x, struct bytes name, struct login logi
 
     *l = login;
     l->issuer = arena_bytes(&x->mem, issuer->name);
-    l->since_us = x->hub->now_us;
+    l->started_us = x->hub->now_us;
     first(x, l, issuer);
 }
 
 void login_with_token(struct exchange *x, struct bytes issuer, struct bytes id_token,
-                      login_accepted *accepted)
+                      login_accepted_fn *accepted)
 {
     struct login l = {.accepted = accepted};
 
@@ -311,7 +312,7 @@ void login_with_token(struct exchange *x, struct bytes issuer, struct bytes id_t
 }
 
 void login_with_code(struct exchange *x, struct bytes issuer, const struct oidc_grant *grant,
-                     login_accepted *accepted)
+                     login_accepted_fn *accepted)
 {
     if (!*grant->code || !*grant->verifier ||
         strlen(grant->code) + strlen(grant->verifier) + strlen(grant->redirect_uri) >
@@ -325,7 +326,7 @@ void login_with_code(struct exchange *x, struct bytes issuer, const struct oidc_
                     await_metadata);
 }
 
-void login_discover(struct exchange *x, struct bytes issuer, login_discovered *discovered)
+void login_discover(struct exchange *x, struct bytes issuer, login_discovered_fn *discovered)
 {
     begin_login(x, issuer, (struct login){.discovered = discovered}, await_metadata);
 }
@@ -336,9 +337,9 @@ bool login_resume(struct exchange *x)
 
     if (!l)
         return false;
-    const struct login_row *issuer = x->gone ? NULL : find_issuer(x, l->issuer);
+    const struct login_row *issuer = x->disconnected ? NULL : find_issuer(x, l->issuer);
 
-    if (x->gone)
+    if (x->disconnected)
         response_error(x, 400, "bad_request", "the client has closed the connection");
     else if (issuer)
         l->step(x, l, issuer);

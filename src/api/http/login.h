@@ -21,20 +21,20 @@
 #define LOGIN_ISSUER_WAIT_US  (10 * KITH_SEC)
 
 /* `token` lacks only its hash. The function may use x->work. */
-typedef void login_accepted(struct exchange *x, struct put_token *token);
+typedef void login_accepted_fn(struct exchange *x, struct put_token *token);
 /* `metadata` is borrowed. */
-typedef void login_discovered(struct exchange *x, const json_t *metadata);
+typedef void login_discovered_fn(struct exchange *x, const json_t *metadata);
 
 /*
  * These start a login, and copy their arguments. `issuer` is a name, and may be empty if there is only one. Unless the
  * callback is called, now or later, the response gives the reason. They use x->work and x->worker.
  */
 void login_with_token(struct exchange *x, struct bytes issuer, struct bytes id_token,
-                      login_accepted *accepted);
+                      login_accepted_fn *accepted);
 /* The grant's client and secret are ignored. */
 void login_with_code(struct exchange *x, struct bytes issuer, const struct oidc_grant *grant,
-                     login_accepted *accepted);
-void login_discover(struct exchange *x, struct bytes issuer, login_discovered *discovered);
+                     login_accepted_fn *accepted);
+void login_discover(struct exchange *x, struct bytes issuer, login_discovered_fn *discovered);
 
 /* A handler must call this first. True means that a waiting login was resumed, and the handler must return. */
 bool login_resume(struct exchange *x);

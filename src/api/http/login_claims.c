@@ -8,7 +8,7 @@
 /* ---- claims ---- */
 
 /* Finds a claim by its exact name or, failing that, treats "a.b" as a path into nested objects. */
-static const json_t *claim_of(const json_t *claims, struct bytes name)
+static const json_t *find_claim(const json_t *claims, struct bytes name)
 {
     const json_t *verified = json_object_get(claims, "email_verified");
 
@@ -48,7 +48,7 @@ static bool matches_pattern(const json_t *value, struct bytes pattern)
 
 static bool rule_matches(const struct claim_rule *rule, const json_t *claims)
 {
-    const json_t *value = claim_of(claims, rule->claim), *item;
+    const json_t *value = find_claim(claims, rule->claim), *item;
     size_t i;
 
     json_array_foreach(value, i, item)
@@ -97,7 +97,7 @@ static uint32_t count_user_tokens(const struct rolebook *book, const struct toke
 const char *login_claims_map(struct exchange *x, const struct login_row *issuer,
                              const json_t *claims, struct put_token *ret)
 {
-    const json_t *who = claim_of(claims, issuer->who.len ? issuer->who : bytes_str("sub"));
+    const json_t *who = find_claim(claims, issuer->who.len ? issuer->who : bytes_str("sub"));
     struct bytes name = bytes_of(json_string_value(who), json_string_length(who));
 
     *ret = (struct put_token){.lasts_ms = issuer->lasts_ms ? issuer->lasts_ms : ROLEBOOK_TOKEN_MS};

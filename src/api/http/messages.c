@@ -35,9 +35,9 @@ uint64_t messages_next_number(struct messages *m)
 {
     if (m->n >= MESSAGES_STREAMS_MAX)
         return 0;
-    if (!m->last)
-        m->last = FIRST_NUMBER;
-    return ++m->last;
+    if (!m->last_number)
+        m->last_number = FIRST_NUMBER;
+    return ++m->last_number;
 }
 
 static void send_to_peer(struct messages *m, enum wire_kind kind, struct buf *message)
@@ -51,57 +51,57 @@ static void send_to_peer(struct messages *m, enum wire_kind kind, struct buf *me
 
 struct mailbox *mailbox_new(struct messages *m, const struct subscribe *request)
 {
-    struct mailbox *b = mem_alloc(sizeof(*b));
+    struct mailbox *mb = mem_alloc(sizeof(*mb));
 
-    b->messages = m;
-    wire_copy(&b->mem, &subscribe_struct, &b->request, request);
-    TAILQ_INIT(&b->queue);
-    b->renew_us = m->hub->now_us + RENEW_US;
-    LIST_INSERT_HEAD(&m->all, b, link);
+    mb->messages = m;
+    wire_copy(&mb->mem, &subscribe_struct, &mb->request, request);
+    TAILQ_INIT(&mb->queue);
+    mb->renew_us = m->hub->now_us + RENEW_US;
+    LIST_INSERT_HEAD(&m->all, mb, link);
     m->n++;
-    return b;
+    return mb;
 }
 
-static void drop_message(struct mailbox *b, struct queued_message *l)
+static void drop_message(struct mailbox *mb, struct queued_message *msg)
 {
-    TAILQ_REMOVE(&b->queue, l, link);
-    buf_deinit(&l->json);
-    mem_free(l);
+    TAILQ_REMOVE(&mb->queue, msg, link);
+    buf_deinit(&msg->json);
+    mem_free(msg);
 }
 
-void mailbox_free(struct mailbox *b)
+void mailbox_free(struct mailbox *mb)
 {
-    struct unsubscribe end = {.subscription = b->request.subscription};
+    struct unsubscribe end = {.subscription = mb->request.subscription};
     struct buf out = {0};
 
     unsubscribe_encode(&out, &end);
-    send_to_peer(b->messages, WIRE_UNSUBSCRIBE, &out);
-    while (!TAILQ_EMPTY(&b->queue))
-        drop_message(b, TAILQ_FIRST(&b->queue));
-    LIST_REMOVE(b, link);
-    b->messages->n--;
-    arena_deinit(&b->mem);
-    mem_free(b);
+    send_to_peer(mb->messages, WIRE_UNSUBSCRIBE, &out);
+    while (!TAILQ_EMPTY(&mb->queue))
+        drop_message(mb, TAILQ_FIRST(&mb->queue));
+    LIST_REMOVE(mb, link);
+    mb->messages->n--;
+    arena_deinit(&mb->mem);
+    mem_free(mb);
 }
 
 kith_time messages_deadline(const struct messages *m)
 {
     kith_time at_us = KITH_NEVER;
 
-    for (struct mailbox *b = LIST_FIRST(&m->all); b; b = LIST_NEXT(b, link))
-        at_us = kith_time_min(at_us, b->renew_us);
+    for (struct mailbox *mb = LIST_FIRST(&m->all); mb; mb = LIST_NEXT(mb, link))
+        at_us = kith_time_min(at_us, mb->renew_us);
     return at_us;
 }
 
-void messages_run(struct messages *m)
+void messages_renew_leases(struct messages *m)
 {
-    for (struct mailbox *b = LIST_FIRST(&m->all); b; b = LIST_NEXT(b, link)) {
+    for (struct mailbox *mb = LIST_FIRST(&m->all); mb; mb = LIST_NEXT(mb, link)) {
         struct buf out = {0};
 
-        if (m->hub->now_us < b->renew_us)
+        if (m->hub->now_us < mb->renew_us)
             continue;
-        b->renew_us = m->hub->now_us + RENEW_US;
-        subscribe_encode(&out, &b->request);
+        mb->renew_us = m->hub->now_us + RENEW_US;
+        subscribe_encode(&out, &mb->request);
         send_to_peer(m, WIRE_SUBSCRIBE, &out);
     }
 }
@@ -110,9 +110,9 @@ void messages_run(struct messages *m)
 
 static struct mailbox *find_mailbox(const struct messages *m, uint64_t number)
 {
-    for (struct mailbox *b = LIST_FIRST(&m->all); b; b = LIST_NEXT(b, link)) {
-        if (b->request.subscription == number)
-            return b;
+    for (struct mailbox *mb = LIST_FIRST(&m->all); mb; mb = LIST_NEXT(mb, link)) {
+        if (mb->request.subscription == number)
+            return mb;
     }
     return NULL;
 }
@@ -123,15 +123,15 @@ static int append_json_chunk(const char *data, size_t len, void *out)
     return 0;
 }
 
-static void enqueue_message(struct mailbox *b, const struct topic_delivery *message)
+static void enqueue_message(struct mailbox *mb, const struct topic_delivery *message)
 {
     const struct reply_fields *fields = reply_fields_of(WIRE_DELIVERY);
-    json_t *json = columns_object(fields->columns, message);
-    struct queued_message *l = mem_alloc(sizeof(*l));
+    json_t *json = columns_to_json(fields->columns, message);
+    struct queued_message *msg = mem_alloc(sizeof(*msg));
 
-    json_dump_callback(json, append_json_chunk, &l->json, JSON_COMPACT);
+    json_dump_callback(json, append_json_chunk, &msg->json, JSON_COMPACT);
     json_decref(json);
-    TAILQ_INSERT_TAIL(&b->queue, l, link);
+    TAILQ_INSERT_TAIL(&mb->queue, msg, link);
 }
 
 bool messages_handle_delivery(struct messages *m, enum wire_kind kind, struct bytes payload)
@@ -143,13 +143,13 @@ bool messages_handle_delivery(struct messages *m, enum wire_kind kind, struct by
     if (kind != WIRE_DELIVERY)
         return false;
     if (delivery_decode(&d, payload, &mem, &err) == 0) {
-        struct mailbox *b = find_mailbox(m, d.subscription);
+        struct mailbox *mb = find_mailbox(m, d.subscription);
 
-        for (uint32_t i = 0; b && i < d.messages_n; i++)
-            enqueue_message(b, &d.messages[i]);
-        if (b) {
-            b->dropped = d.dropped;
-            directory_wake(&m->hub->directory, &b->resource);
+        for (uint32_t i = 0; mb && i < d.messages_n; i++)
+            enqueue_message(mb, &d.messages[i]);
+        if (mb) {
+            mb->dropped = d.dropped;
+            directory_wake(&m->hub->directory, &mb->resource);
         }
     }
     arena_deinit(&mem);
@@ -159,46 +159,47 @@ bool messages_handle_delivery(struct messages *m, enum wire_kind kind, struct by
 /* ---- output to the client ---- */
 
 /* A few large messages fill the peer's window long before ACK_EVERY, so also acknowledge when the queue is empty. */
-static void send_ack(struct mailbox *b)
+static void send_ack(struct mailbox *mb)
 {
-    struct taken ack = {.subscription = b->request.subscription, .count = b->consumed};
+    struct taken ack = {.subscription = mb->request.subscription, .count = mb->consumed};
     struct buf out = {0};
 
-    if (b->consumed == b->acked || (!TAILQ_EMPTY(&b->queue) && b->consumed - b->acked < ACK_EVERY))
+    if (mb->consumed == mb->acked ||
+        (!TAILQ_EMPTY(&mb->queue) && mb->consumed - mb->acked < ACK_EVERY))
         return;
-    b->acked = b->consumed;
+    mb->acked = mb->consumed;
     taken_encode(&out, &ack);
-    send_to_peer(b->messages, WIRE_TAKEN, &out);
+    send_to_peer(mb->messages, WIRE_TAKEN, &out);
 }
 
-bool mailbox_next(struct mailbox *b, struct http_stream_message *ret)
+bool mailbox_next(struct mailbox *mb, struct http_stream_message *ret)
 {
-    struct queued_message *l = TAILQ_FIRST(&b->queue);
+    struct queued_message *msg = TAILQ_FIRST(&mb->queue);
 
-    if (b->dropped > b->dropped_reported) {
-        b->dropped_reported = b->dropped;
+    if (mb->dropped > mb->dropped_reported) {
+        mb->dropped_reported = mb->dropped;
         ret->name = "dropped";
         json_open(&ret->json, '{');
-        json_unsigned_of(&ret->json, "messages", b->dropped);
+        json_put_unsigned(&ret->json, "messages", mb->dropped);
         json_close(&ret->json, '}');
         return true;
     }
-    if (!l)
+    if (!msg)
         return false;
     ret->name = "message";
-    buf_append(&ret->json, l->json.data, l->json.len);
-    drop_message(b, l);
-    b->consumed++;
-    send_ack(b);
+    buf_append(&ret->json, msg->json.data, msg->json.len);
+    drop_message(mb, msg);
+    mb->consumed++;
+    send_ack(mb);
     return true;
 }
 
-bool mailbox_is_allowed(const struct mailbox *b, const struct authority_subject *who)
+bool mailbox_is_allowed(const struct mailbox *mb, const struct authority_subject *who)
 {
-    return authority_may_subscribe(who, b->request.patterns, b->request.patterns_n);
+    return authority_may_subscribe(who, mb->request.patterns, mb->request.patterns_n);
 }
 
-struct resource *mailbox_resource(struct mailbox *b)
+struct resource *mailbox_resource(struct mailbox *mb)
 {
-    return &b->resource;
+    return &mb->resource;
 }

@@ -25,7 +25,7 @@ struct messages { /* zero-initialize; owned by the HTTP thread */
     struct hub *hub;
     struct peer_rpc *rpc; /* NULL: nothing is sent to the peer */
     struct mailboxes all;
-    uint64_t last; /* last subscription number assigned */
+    uint64_t last_number; /* last subscription number assigned */
     uint32_t n;
 };
 
@@ -36,17 +36,17 @@ uint64_t messages_next_number(struct messages *m);
 bool messages_handle_delivery(struct messages *m, enum wire_kind kind, struct bytes payload);
 
 /* Renews the leases that are due. */
-void messages_run(struct messages *m);
+void messages_renew_leases(struct messages *m);
 kith_time messages_deadline(const struct messages *m);
 
 /* Creates the queue for a subscription that the peer has accepted. Copies the request. */
 struct mailbox *mailbox_new(struct messages *m, const struct subscribe *request);
-void mailbox_free(struct mailbox *b); /* also unsubscribes */
+void mailbox_free(struct mailbox *mb); /* also unsubscribes */
 
-bool mailbox_is_allowed(const struct mailbox *b, const struct authority_subject *who);
+bool mailbox_is_allowed(const struct mailbox *mb, const struct authority_subject *who);
 /* As http_stream_next(). */
-bool mailbox_next(struct mailbox *b, struct http_stream_message *ret);
+bool mailbox_next(struct mailbox *mb, struct http_stream_message *ret);
 /* The resource to watch for new messages. */
-struct resource *mailbox_resource(struct mailbox *b);
+struct resource *mailbox_resource(struct mailbox *mb);
 
 #endif

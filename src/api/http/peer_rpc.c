@@ -13,14 +13,14 @@ struct peer_rpc {
     void *socket;
     struct envelope envelope; /* template for all frames */
     struct buf frame;         /* scratch */
-    bool sent;                /* since the last peer_rpc_has_sent() */
+    bool sent;                /* since the last peer_rpc_take_sent_flag() */
     zmq_msg_t reply;          /* the last message received */
 };
 
 struct peer_rpc *peer_rpc_new(void *context)
 {
     struct peer_rpc *rpc = mem_alloc(sizeof(*rpc));
-    struct ulid id = identity_fresh_id(clock_wall_us() / KITH_MS);
+    struct ulid id = identity_new_id(clock_wall_us() / KITH_MS);
 
     rpc->envelope = (struct envelope){.format = FRAME_FORMAT,
                                       .sender = id,
@@ -66,7 +66,7 @@ uint64_t peer_rpc_send_traced(struct peer_rpc *rpc, enum wire_kind kind, struct 
 
     e.trace = *trace;
     e.kind = (uint16_t)kind;
-    e.flags = FRAME_READS;
+    e.flags = FRAME_READS_LOOKUPS;
     e.seq = e.correlation = rpc->envelope.seq + 1;
     e.deadline_ms = (uint64_t)(timeout_us / KITH_MS);
     buf_reset(&rpc->frame);
@@ -78,7 +78,7 @@ uint64_t peer_rpc_send_traced(struct peer_rpc *rpc, enum wire_kind kind, struct 
     return e.correlation;
 }
 
-bool peer_rpc_has_sent(struct peer_rpc *rpc)
+bool peer_rpc_take_sent_flag(struct peer_rpc *rpc)
 {
     bool sent = rpc->sent;
 

@@ -26,7 +26,7 @@ uint64_t peer_rpc_send_traced(struct peer_rpc *rpc, enum wire_kind kind, struct 
                               kith_time timeout_us, const struct ulid *trace);
 
 /* True if anything was sent since the last call. The caller must then recheck the socket (daemon/pollset.h). */
-bool peer_rpc_has_sent(struct peer_rpc *rpc);
+bool peer_rpc_take_sent_flag(struct peer_rpc *rpc);
 
 struct peer_rpc_reply { /* borrowed until the next peer_rpc_receive() */
     uint64_t number;

@@ -54,7 +54,7 @@ static int64_t age_ms(const struct replies *r)
 
 /* ---- headers ---- */
 
-static void add_number(struct MHD_Response *r, const char *name, uint64_t value)
+static void add_number_header(struct MHD_Response *r, const char *name, uint64_t value)
 {
     char text[24];
 
@@ -62,7 +62,7 @@ static void add_number(struct MHD_Response *r, const char *name, uint64_t value)
     MHD_add_response_header(r, name, text);
 }
 
-static void add_tag(struct MHD_Response *r, uint64_t tag)
+static void add_etag_header(struct MHD_Response *r, uint64_t tag)
 {
     char text[24];
 
@@ -72,38 +72,38 @@ static void add_tag(struct MHD_Response *r, uint64_t tag)
 
 static void add_headers(struct MHD_Response *r, const struct exchange *x, int64_t age)
 {
-    const struct exchange_response *a = &x->response;
+    const struct exchange_response *resp = &x->response;
 
-    MHD_add_response_header(r, MHD_HTTP_HEADER_CONTENT_TYPE, a->type);
-    for (const struct response_header *h = a->headers; h && h->name; h++)
+    MHD_add_response_header(r, MHD_HTTP_HEADER_CONTENT_TYPE, resp->type);
+    for (const struct response_header *h = resp->headers; h && h->name; h++)
         MHD_add_response_header(r, h->name, h->value);
-    if (a->cookie)
-        MHD_add_response_header(r, MHD_HTTP_HEADER_SET_COOKIE, a->cookie);
-    if (a->allow)
-        MHD_add_response_header(r, MHD_HTTP_HEADER_ALLOW, a->allow);
-    if (a->retry)
-        MHD_add_response_header(r, MHD_HTTP_HEADER_RETRY_AFTER, a->retry);
-    if (a->close_connection)
+    if (resp->cookie)
+        MHD_add_response_header(r, MHD_HTTP_HEADER_SET_COOKIE, resp->cookie);
+    if (resp->allow)
+        MHD_add_response_header(r, MHD_HTTP_HEADER_ALLOW, resp->allow);
+    if (resp->retry_after)
+        MHD_add_response_header(r, MHD_HTTP_HEADER_RETRY_AFTER, resp->retry_after);
+    if (resp->close_connection)
         MHD_add_response_header(r, MHD_HTTP_HEADER_CONNECTION, "close");
-    if (a->filtered)
+    if (resp->filtered)
         MHD_add_response_header(
             r, x->consul ? "X-Consul-Results-Filtered-By-ACLs" : "X-Kith-Filtered", "true");
-    if (a->next)
-        MHD_add_response_header(r, "X-Kith-Cursor", a->next);
-    if (a->etag)
-        add_tag(r, a->etag);
-    add_number(r, "X-Kith-Age-Ms", (uint64_t)age);
-    if (!a->resource) {
-        if (a->etag)
-            add_number(r, "X-Kith-Index", a->etag);
+    if (resp->next_cursor)
+        MHD_add_response_header(r, "X-Kith-Cursor", resp->next_cursor);
+    if (resp->etag)
+        add_etag_header(r, resp->etag);
+    add_number_header(r, "X-Kith-Age-Ms", (uint64_t)age);
+    if (!resp->resource) {
+        if (resp->etag)
+            add_number_header(r, "X-Kith-Index", resp->etag);
         return;
     }
     if (!x->consul) {
-        add_number(r, "X-Kith-Index", a->index);
+        add_number_header(r, "X-Kith-Index", resp->index);
         return;
     }
-    add_number(r, "X-Consul-Index", a->index);
-    add_number(r, "X-Consul-LastContact", (uint64_t)age);
+    add_number_header(r, "X-Consul-Index", resp->index);
+    add_number_header(r, "X-Consul-LastContact", (uint64_t)age);
     MHD_add_response_header(r, "X-Consul-KnownLeader", "true");
 }
 
@@ -113,65 +113,66 @@ static void add_headers(struct MHD_Response *r, const struct exchange *x, int64_
  * filtered responses are never cached. */
 static bool has_unfiltered_view(const struct hub *hub, const struct exchange *x)
 {
-    return !hub->rolebook.anonymous && !x->session.len &&
+    return !hub->rolebook.has_anonymous && !x->session.len &&
            (!x->token.len || http_auth_is_host_token(x, x->token));
 }
 
 bool replies_find(struct replies *r, const struct exchange *x, struct bytes raw, struct reply *ret)
 {
-    const struct cached_reply *k = &r->slots[cache_slot_of(raw)];
+    const struct cached_reply *slot = &r->slots[cache_slot_of(raw)];
 
     if (x->method != METHOD_GET || x->if_none_match.len || x->unknown_host.len ||
         !has_unfiltered_view(r->hub, x) || (r->hub->token.len && !x->is_local) ||
-        k->index != r->hub->directory.index || !k->reply.response ||
-        !bytes_equal(buf_bytes(&k->target), raw) || k->age_ms != age_ms(r))
+        slot->index != r->hub->directory.index || !slot->reply.response ||
+        !bytes_equal(buf_bytes(&slot->target), raw) || slot->age_ms != age_ms(r))
         return false;
-    *ret = k->reply;
+    *ret = slot->reply;
     return true;
 }
 
 static void cache_reply(struct replies *r, const struct exchange *x, const struct reply *built,
                         int64_t age)
 {
-    struct cached_reply *k = &r->slots[cache_slot_of(x->raw)];
+    struct cached_reply *slot = &r->slots[cache_slot_of(x->raw)];
 
-    release_response(&k->reply.response);
-    buf_reset(&k->target);
-    buf_append(&k->target, x->raw.data, x->raw.len);
-    k->reply = *built;
-    k->index = r->hub->directory.index;
-    k->age_ms = age;
+    release_response(&slot->reply.response);
+    buf_reset(&slot->target);
+    buf_append(&slot->target, x->raw.data, x->raw.len);
+    slot->reply = *built;
+    slot->index = r->hub->directory.index;
+    slot->age_ms = age;
 }
 
 /* Takes ownership of the body, unless it is static. */
-static struct reply create_response(struct exchange_response *a)
+static struct reply create_response(struct exchange_response *resp)
 {
-    struct reply built = {.bytes = a->static_body.len ? a->static_body.len : a->body.len};
+    struct reply built = {.bytes = resp->static_body.len ? resp->static_body.len : resp->body.len};
 
-    if (a->static_body.len) {
-        built.response = MHD_create_response_from_buffer(
-            a->static_body.len, (void *)(uintptr_t)a->static_body.data, MHD_RESPMEM_PERSISTENT);
+    if (resp->static_body.len) {
+        built.response = MHD_create_response_from_buffer(resp->static_body.len,
+                                                         (void *)(uintptr_t)resp->static_body.data,
+                                                         MHD_RESPMEM_PERSISTENT);
         return built;
     }
-    built.response =
-        MHD_create_response_from_buffer_with_free_callback(a->body.len, a->body.data, mem_free);
+    built.response = MHD_create_response_from_buffer_with_free_callback(resp->body.len,
+                                                                        resp->body.data, mem_free);
     if (built.response)
-        a->body = (struct buf){0};
+        resp->body = (struct buf){0};
     return built;
 }
 
 struct reply replies_make(struct replies *r, struct exchange *x)
 {
-    struct exchange_response *a = &x->response;
+    struct exchange_response *resp = &x->response;
     int64_t age = age_ms(r);
 
     release_response(&r->last);
-    struct reply built = create_response(a);
+    struct reply built = create_response(resp);
 
     if (!built.response)
         return built;
     add_headers(built.response, x, age);
-    if (a->cacheable && a->status == 200 && x->method == METHOD_GET && !x->waited &&
+    if (resp->cacheable && resp->status == 200 && x->method == METHOD_GET && !x->waited &&
         built.bytes <= REPLIES_BODY_MAX)
         cache_reply(r, x, &built, age);
     else

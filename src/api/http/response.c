@@ -44,8 +44,8 @@ void response_error(struct exchange *x, unsigned status, const char *code, const
     json_open(out, '{');
     json_name(out, "error");
     json_open(out, '{');
-    json_string_of(out, "code", code);
-    json_text_of(out, "text", text);
+    json_put_string(out, "code", code);
+    json_put_text(out, "text", text);
     json_close(out, '}');
     json_close(out, '}');
 }

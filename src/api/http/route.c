@@ -13,7 +13,7 @@ static const struct {
 
 #define METHODS_COUNT (sizeof(methods) / sizeof(methods[0]))
 
-unsigned route_method(const char *name)
+unsigned route_parse_method(const char *name)
 {
     for (size_t i = 0; i < METHODS_COUNT; i++) {
         if (strcmp(methods[i].name, name) == 0)
@@ -22,7 +22,7 @@ unsigned route_method(const char *name)
     return 0;
 }
 
-void route_allow(struct buf *out, unsigned set)
+void route_format_methods(struct buf *out, unsigned set)
 {
     const char *separator = "";
 
@@ -91,20 +91,21 @@ int route_find(struct route_match *ret, const struct route_table *const *tables,
         if (find_in_table(ret, *tables, method, t))
             return 0;
     }
-    return ret->methods ? ROUTE_METHOD : ROUTE_UNKNOWN;
+    return ret->methods ? ROUTE_WRONG_METHOD : ROUTE_UNKNOWN;
 }
 
-bool route_needs(struct access_rule *ret, const struct route_match *match, struct bytes host)
+bool route_get_permission(struct access_rule *ret, const struct route_match *match,
+                          struct bytes host)
 {
     const struct route_permission *p = &match->route->permission;
 
     if (p->scope == ROUTE_SCOPE_NAMED)
-        *ret = (struct access_rule){p->right, authority_one(p->object, match->args[0])};
+        *ret = (struct access_rule){p->right, authority_object(p->object, match->args[0])};
     else if (p->scope == ROUTE_SCOPE_HOST)
-        *ret = (struct access_rule){p->right, authority_one(p->object, host)};
+        *ret = (struct access_rule){p->right, authority_object(p->object, host)};
     else if (p->scope == ROUTE_SCOPE_ALL)
-        *ret = (struct access_rule){p->right, authority_all(p->object)};
+        *ret = (struct access_rule){p->right, authority_wildcard(p->object)};
     else
-        *ret = (struct access_rule){ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ANY)};
+        *ret = (struct access_rule){ACCESS_RIGHT_GRANT, authority_wildcard(OBJECT_KIND_ANY)};
     return p->scope != ROUTE_SCOPE_NONE;
 }

@@ -69,23 +69,24 @@ struct route_match {
     const struct route *route;
     struct bytes args[ROUTE_ARGS_MAX];
     unsigned args_n;
-    unsigned methods; /* after ROUTE_METHOD: the methods that the path accepts */
+    unsigned methods; /* after ROUTE_WRONG_METHOD: the methods that the path accepts */
 };
 
-enum { ROUTE_UNKNOWN = 1, ROUTE_METHOD = 2 };
+enum { ROUTE_UNKNOWN = 1, ROUTE_WRONG_METHOD = 2 };
 
 /* Returns 0 for an unknown method. */
-unsigned route_method(const char *name);
+unsigned route_parse_method(const char *name);
 /* Formats methods for the Allow header: "PUT, POST". */
-void route_allow(struct buf *out, unsigned methods);
+void route_format_methods(struct buf *out, unsigned methods);
 
 /* Searches the NULL-terminated list of tables in order. Returns 0, ROUTE_UNKNOWN for an unknown path, or
- * ROUTE_METHOD for a wrong method. */
+ * ROUTE_WRONG_METHOD for a wrong method. */
 int route_find(struct route_match *ret, const struct route_table *const *tables, unsigned method,
                const struct target *t);
 
 /* Sets *ret to the permission that the matched route needs. Returns false if it needs none. `host` is this host's
  * name. */
-bool route_needs(struct access_rule *ret, const struct route_match *match, struct bytes host);
+bool route_get_permission(struct access_rule *ret, const struct route_match *match,
+                          struct bytes host);
 
 #endif

@@ -26,9 +26,9 @@ struct server *server_new(const struct server_config *config)
 
     s->config = config;
     s->hub = config->hub;
-    callers_init(&s->callers, server_connections_allowed());
+    callers_init(&s->callers, server_connection_limit());
     s->parked_max = s->callers.max - s->callers.max / 16;
-    s->gone_fd = epoll_create1(EPOLL_CLOEXEC);
+    s->disconnect_fd = epoll_create1(EPOLL_CLOEXEC);
     s->replies = replies_new(s->hub);
     websockets_init(&s->sockets, s->callers.max / 16);
     return s;
@@ -46,7 +46,7 @@ const struct server_config *server_config_of(const struct server_request *req)
 
 /* ---- suspended exchanges ---- */
 
-int server_descriptor(const struct server_request *req)
+int server_request_fd(const struct server_request *req)
 {
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(req->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
@@ -73,7 +73,7 @@ void server_suspend(struct server_request *req)
     if (req->x.state == EXCHANGE_CALLING)
         TREE_INSERT(asking_visits, &s->calling, req);
     /* If this fails, a disconnect is only noticed at the deadline. */
-    (void)epoll_ctl(s->gone_fd, EPOLL_CTL_ADD, server_descriptor(req), &event);
+    (void)epoll_ctl(s->disconnect_fd, EPOLL_CTL_ADD, server_request_fd(req), &event);
     MHD_suspend_connection(req->connection);
 }
 
@@ -86,7 +86,7 @@ static void resume_request(struct server_request *req)
     TREE_REMOVE(due_visits, &s->due, req);
     if (req->x.state == EXCHANGE_CALLING)
         TREE_REMOVE(asking_visits, &s->calling, req);
-    (void)epoll_ctl(s->gone_fd, EPOLL_CTL_DEL, server_descriptor(req), NULL);
+    (void)epoll_ctl(s->disconnect_fd, EPOLL_CTL_DEL, server_request_fd(req), NULL);
     req->suspended = false;
     MHD_resume_connection(req->connection);
 }
@@ -113,7 +113,7 @@ static void end_wait(struct server_request *req)
         exchange_handle_reply(&req->x, (enum wire_kind)0, (struct bytes){0});
 }
 
-void server_woken(struct server *s, struct watcher *w)
+void server_on_watcher_woken(struct server *s, struct watcher *w)
 {
     struct server_request *req =
         w->owner
@@ -132,7 +132,7 @@ void server_woken(struct server *s, struct watcher *w)
 void server_handle_reply(struct server *s, uint64_t number, enum wire_kind kind,
                          struct bytes payload)
 {
-    struct server_request key = {.number = number};
+    struct server_request key = {.rpc_number = number};
     struct server_request *req = TREE_FIND(asking_visits, &s->calling, &key);
 
     if (!req)
@@ -144,12 +144,12 @@ void server_handle_reply(struct server *s, uint64_t number, enum wire_kind kind,
 static void handle_disconnects(struct server *s)
 {
     struct epoll_event events[DISCONNECT_BATCH];
-    int n = epoll_wait(s->gone_fd, events, DISCONNECT_BATCH, 0);
+    int n = epoll_wait(s->disconnect_fd, events, DISCONNECT_BATCH, 0);
 
     for (int i = 0; i < n; i++) {
         struct server_request *req = events[i].data.ptr;
 
-        req->x.gone = true;
+        req->x.disconnected = true;
         end_wait(req);
     }
 }
@@ -158,7 +158,7 @@ static void expire_waits(struct server *s)
 {
     struct server_request *req;
 
-    while ((req = TREE_FIRST(due_visits, &s->due)) && req->x.until_us <= s->hub->now_us)
+    while ((req = TREE_FIRST(due_visits, &s->due)) && req->x.deadline_us <= s->hub->now_us)
         end_wait(req);
 }
 
@@ -166,7 +166,7 @@ static void expire_waits(struct server *s)
 
 static enum MHD_Result send_reply(struct server_request *req, unsigned status, struct reply reply)
 {
-    req->sent = reply.bytes;
+    req->sent_bytes = reply.bytes;
     req->unsent = reply.bytes;
     req->server->unsent += req->unsent;
     return reply.response ? MHD_queue_response(req->connection, status, reply.response) : MHD_NO;
@@ -203,30 +203,30 @@ static enum MHD_Result advance_request(struct server_request *req)
         directory_unwatch(&x->watcher);
         x->state = EXCHANGE_READY;
         response_error(x, 503, "not_ready", "this host is stopping: use another host");
-    } else if (waits_for_change(req) &&
-               (s->hub->parked >= s->parked_max || (x->upgrades && !websocket_has_capacity(req)))) {
+    } else if (waits_for_change(req) && (s->hub->parked >= s->parked_max ||
+                                         (x->wants_upgrade && !websocket_has_capacity(req)))) {
         directory_unwatch(&x->watcher);
         s->hub->refused++;
         x->state = EXCHANGE_READY;
-        x->response.retry = "5";
+        x->response.retry_after = "5";
         response_error(
             x, 429, "busy",
             "too many requests are waiting on this host: try again, or use another host");
     } else if (x->state == EXCHANGE_CALLING) {
-        req->number = call_peer(s, x);
-        if (!req->number) {
+        req->rpc_number = call_peer(s, x);
+        if (!req->rpc_number) {
             x->state = EXCHANGE_READY;
             response_error(x, 503, "busy", "this host is overloaded: try again");
         }
     }
-    if (x->state == EXCHANGE_STREAMING && x->upgrades && !websocket_is_valid_request(req)) {
+    if (x->state == EXCHANGE_STREAMING && x->wants_upgrade && !websocket_is_valid_request(req)) {
         x->state = EXCHANGE_READY;
         response_error(x, 400, "bad_request", "this is not a WebSocket version 13 request");
     }
     if (x->state == EXCHANGE_READY)
         return send_response(req);
     if (x->state == EXCHANGE_STREAMING)
-        return x->upgrades ? websocket_begin(req) : server_stream(req);
+        return x->wants_upgrade ? websocket_begin(req) : server_start_stream(req);
     s->hub->blocked += x->state == EXCHANGE_PARKED;
     server_suspend(req);
     return MHD_YES;
@@ -291,7 +291,7 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
         return refuse_request(req);
     if (!req->begun) {
         req->begun = true;
-        callers_busy(&s->callers, caller_of(connection));
+        callers_mark_busy(&s->callers, caller_of(connection));
         s->hub->now_us = clock_now_us();
         struct reply cached;
 
@@ -311,12 +311,12 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
 static void log_request(const struct server_request *req)
 {
     access_log_add(req->server->config->log,
-                   &(struct access){
+                   &(struct access_log_entry){
                        .client = req->client,
                        .method = req->method,
                        .target = req->raw,
                        .status = req->x.response.status,
-                       .bytes = strcmp(req->method, "HEAD") == 0 ? 0 : req->sent,
+                       .bytes = strcmp(req->method, "HEAD") == 0 ? 0 : req->sent_bytes,
                        .token = req->x.token.len > 0 || target_has(&req->x.target, "token"),
                        .took_us = clock_now_us() - req->arrived_us,
                    });
@@ -332,7 +332,7 @@ static void on_completed(void *cls, struct MHD_Connection *connection, void **co
     if (!req)
         return;
     *context = NULL;
-    callers_idle(&s->callers, caller_of(connection), clock_now_us());
+    callers_mark_idle(&s->callers, caller_of(connection), clock_now_us());
     s->unsent -= req->unsent;
     s->sockets.closing_n -= req->closing;
     unsigned class = req->x.response.status / 100;
@@ -385,7 +385,7 @@ struct MHD_Daemon *server_start(struct server *s, int fd, bool tls)
     unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_ALLOW_UPGRADE;
     char priorities[] = TLS_PRIORITIES;
     struct MHD_OptionItem tls_options[] = {
-        {MHD_OPTION_HTTPS_CERT_CALLBACK, 0, (void *)(intptr_t)tls_certificate},
+        {MHD_OPTION_HTTPS_CERT_CALLBACK, 0, (void *)(intptr_t)tls_retrieve_certificate},
         {MHD_OPTION_HTTPS_PRIORITIES, 0, priorities},
         {MHD_OPTION_END, 0, NULL}};
 
@@ -413,7 +413,7 @@ void server_free(struct server *s)
     }
     callers_deinit(&s->callers);
     replies_free(s->replies);
-    close(s->gone_fd);
+    close(s->disconnect_fd);
     mem_free(s);
 }
 
@@ -423,7 +423,7 @@ kith_time server_deadline(const struct server *s)
 {
     const struct server_request *req =
         TREE_FIRST(due_visits, (struct due_visits *)(uintptr_t)&s->due);
-    kith_time at_us = req ? req->x.until_us : KITH_NEVER;
+    kith_time at_us = req ? req->x.deadline_us : KITH_NEVER;
 
     if (s->sockets.closing_n > 0)
         /* Libmicrohttpd needs several runs to close TLS WebSockets, but sets no timeout for them. */
@@ -441,7 +441,7 @@ kith_time server_deadline(const struct server *s)
 
 void server_run(struct server *s)
 {
-    if (pollset_ready(&s->gone_item))
+    if (pollset_ready(&s->disconnect_item))
         handle_disconnects(s);
     expire_waits(s);
     callers_expire(&s->callers, s->hub->now_us);

@@ -54,7 +54,7 @@ struct server *server_new(const struct server_config *config);
 void server_free(struct server *s);
 
 /* Strips a leading "https://". */
-const char *server_address(const char *address);
+const char *server_strip_scheme(const char *address);
 
 /* Adds a listener on ADDR:PORT or [ADDR]:PORT. The prefix "https://" enables TLS, and requires config->tls. Returns
  * 0, or 1 with the reason in *why. */
@@ -62,13 +62,13 @@ int server_listen(struct server *s, const char *address, struct buf *why);
 
 /* Call after adding all listeners. The event loop then repeatedly waits for an event or server_deadline(), and calls
  * server_run(). */
-void server_join(struct server *s, struct pollset *p);
-void server_leave(struct server *s); /* call before the pollset is destroyed */
+void server_add_to_pollset(struct server *s, struct pollset *p);
+void server_remove_from_pollset(struct server *s); /* call before the pollset is destroyed */
 kith_time server_deadline(const struct server *s);
 void server_run(struct server *s);
 
 /* Callback from the directory: the watcher's resource has changed. */
-void server_woken(struct server *s, struct watcher *w);
+void server_on_watcher_woken(struct server *s, struct watcher *w);
 /* Delivers the peer's reply to the request with this number. */
 void server_handle_reply(struct server *s, uint64_t number, enum wire_kind kind,
                          struct bytes payload);

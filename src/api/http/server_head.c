@@ -111,7 +111,7 @@ static const struct refusal *send_raw_431(struct server_request *req)
     if (tls)
         (void)gnutls_record_send(tls->tls_session, text, sizeof(text) - 1);
     else
-        (void)send(server_descriptor(req), text, sizeof(text) - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+        (void)send(server_request_fd(req), text, sizeof(text) - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
     return &server_head_too_large;
 }
 
@@ -163,7 +163,7 @@ static struct bytes read_session_cookie(struct server_request *req, const struct
 
     if (!h->values[COOKIE]) /* fast path: most clients are not browsers */
         return (struct bytes){0};
-    session_name(name, &req->x.hub->self);
+    session_format_name(name, &req->x.hub->self);
     return copy_value(req, MHD_lookup_connection_value(req->connection, MHD_COOKIE_KIND, name));
 }
 
@@ -173,10 +173,11 @@ static void read_client(struct server_request *req, const char *method)
         MHD_get_connection_info(req->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
 
     req->x.client = client ? client->client_addr : NULL;
-    req->x.is_local = client && listen_is_local_client(client->client_addr, server_descriptor(req));
+    req->x.is_local = client && listen_is_local_client(client->client_addr, server_request_fd(req));
     if (server_config_of(req)->log) {
         snprintf(req->method, sizeof(req->method), "%s", method);
-        listen_address(req->client, sizeof(req->client), client ? client->client_addr : NULL);
+        listen_format_address(req->client, sizeof(req->client),
+                              client ? client->client_addr : NULL);
     }
 }
 
@@ -189,7 +190,7 @@ void server_read_head(struct server_request *req, const char *method, const char
     const char *host = h.values[HOST], *upgrade = h.values[UPGRADE];
 
     req->head_read = true;
-    req->x.method = route_method(method);
+    req->x.method = route_parse_method(method);
     if (!token && bearer && strncasecmp(bearer, "Bearer ", 7) == 0)
         token = bearer + 7;
     req->x.if_none_match = copy_value(req, h.values[IF_NONE_MATCH]);
@@ -202,7 +203,7 @@ void server_read_head(struct server_request *req, const char *method, const char
     req->x.secure =
         MHD_get_connection_info(req->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION) != NULL;
     req->x.cross_site = is_cross_site(&h);
-    req->x.upgrades = upgrade && strcasecmp(upgrade, "websocket") == 0;
+    req->x.wants_upgrade = upgrade && strcasecmp(upgrade, "websocket") == 0;
     /* Browsers always send Host. */
     if (host && !allowed_hosts_has(server_config_of(req)->hosts, host))
         req->x.unknown_host = copy_value(req, host);

@@ -34,10 +34,10 @@ struct server_request {
     struct MHD_Connection *connection;
     char *raw;                                  /* unparsed target */
     char method[8], client[ACCESS_CLIENT_SIZE]; /* for the log */
-    size_t sent;                                /* bytes of the response body */
+    size_t sent_bytes;                          /* bytes of the response body */
     size_t unsent;                              /* this request's share of server.unsent */
     kith_time arrived_us;
-    uint64_t number; /* of its request to the peer */
+    uint64_t rpc_number; /* of its request to the peer */
     bool head_read;
     const struct refusal *refused; /* why the request is invalid, or NULL */
     bool begun;                    /* dispatched or refused */
@@ -53,14 +53,14 @@ struct server_request {
 
 static inline int compare_due(const struct server_request *a, const struct server_request *b)
 {
-    if (a->x.until_us != b->x.until_us)
-        return a->x.until_us < b->x.until_us ? -1 : 1;
+    if (a->x.deadline_us != b->x.deadline_us)
+        return a->x.deadline_us < b->x.deadline_us ? -1 : 1;
     return a < b ? -1 : a > b;
 }
 
 static inline int compare_number(const struct server_request *a, const struct server_request *b)
 {
-    return a->number < b->number ? -1 : a->number > b->number;
+    return a->rpc_number < b->rpc_number ? -1 : a->rpc_number > b->rpc_number;
 }
 
 /* All suspended requests, ordered by deadline. */
@@ -82,8 +82,8 @@ struct server {
     struct listener listeners[SERVER_ADDRESSES_MAX];
     unsigned listeners_n;
     unsigned parked_max;
-    int gone_fd; /* epoll of suspended connections, to detect disconnects */
-    struct pollset_item gone_item;
+    int disconnect_fd; /* epoll of suspended connections, to detect disconnects */
+    struct pollset_item disconnect_item;
     struct due_visits due;
     struct asking_visits calling;
     struct replies *replies;
@@ -94,7 +94,7 @@ struct server {
 };
 
 /* server_listen.c: how many connections the process may have. */
-unsigned server_connections_allowed(void);
+unsigned server_connection_limit(void);
 /* Starts libmicrohttpd on a listening socket. Returns NULL on failure. */
 struct MHD_Daemon *server_start(struct server *s, int fd, bool tls);
 
@@ -104,7 +104,7 @@ void server_suspend(struct server_request *req);
 bool server_is_stopping(const struct server_request *req);
 
 struct websockets *server_sockets(struct server_request *req);
-int server_descriptor(const struct server_request *req);
+int server_request_fd(const struct server_request *req);
 const struct server_config *server_config_of(const struct server_request *req);
 
 /* server_head.c: these read the request line, then the headers. */
@@ -115,7 +115,7 @@ extern const struct refusal server_body_too_large;
 extern const struct refusal server_head_too_large;
 
 /* server_stream.c: starts a streamed response, as server-sent events or plain text. */
-enum MHD_Result server_stream(struct server_request *req);
+enum MHD_Result server_start_stream(struct server_request *req);
 
 /* server_socket.c: WebSockets. websocket_begin() responds with 101. */
 bool websocket_has_capacity(struct server_request *req);

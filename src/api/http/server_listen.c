@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-unsigned server_connections_allowed(void)
+unsigned server_connection_limit(void)
 {
     struct rlimit files;
 
@@ -36,7 +36,7 @@ static void set_options(int fd)
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
 }
 
-const char *server_address(const char *address)
+const char *server_strip_scheme(const char *address)
 {
     size_t len = strlen(SERVER_TLS);
 
@@ -46,7 +46,7 @@ const char *server_address(const char *address)
 int server_listen(struct server *s, const char *address, struct buf *why)
 {
     struct listener *l = &s->listeners[s->listeners_n];
-    const char *bare = server_address(address);
+    const char *bare = server_strip_scheme(address);
 
     if (s->listeners_n == SERVER_ADDRESSES_MAX) {
         buf_printf(why, "%d addresses at most", SERVER_ADDRESSES_MAX);
@@ -68,19 +68,19 @@ int server_listen(struct server *s, const char *address, struct buf *why)
     return 0;
 }
 
-void server_join(struct server *s, struct pollset *p)
+void server_add_to_pollset(struct server *s, struct pollset *p)
 {
     for (unsigned i = 0; i < s->listeners_n; i++)
         pollset_add_fd(p, &s->listeners[i].item, s->listeners[i].epoll_fd, /* on_ready= */ NULL,
                        /* arg= */ NULL);
-    pollset_add_fd(p, &s->gone_item, s->gone_fd, /* on_ready= */ NULL, /* arg= */ NULL);
+    pollset_add_fd(p, &s->disconnect_item, s->disconnect_fd, /* on_ready= */ NULL, /* arg= */ NULL);
     pollset_add_fd(p, &s->sockets.item, s->sockets.epoll_fd, /* on_ready= */ NULL, /* arg= */ NULL);
 }
 
-void server_leave(struct server *s)
+void server_remove_from_pollset(struct server *s)
 {
     for (unsigned i = 0; i < s->listeners_n; i++)
         pollset_remove(&s->listeners[i].item);
-    pollset_remove(&s->gone_item);
+    pollset_remove(&s->disconnect_item);
     pollset_remove(&s->sockets.item);
 }

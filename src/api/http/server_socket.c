@@ -35,9 +35,9 @@
 #define SOCKET_MAGIC       "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
 #define SOCKET_KEY_MAX     64u
 
-/* Header of a client frame with a payload of up to SOCKET_SHORT bytes: two bytes and the mask. */
-#define SOCKET_HEAD_BYTES 6u
-#define SOCKET_SHORT      125u
+/* Header of a client frame with a payload of up to SOCKET_SHORT_PAYLOAD bytes: two bytes and the mask. */
+#define SOCKET_HEAD_BYTES    6u
+#define SOCKET_SHORT_PAYLOAD 125u
 
 struct websocket {
     struct server_request *request;
@@ -118,7 +118,7 @@ static ssize_t on_write(wslay_event_context_ptr context, const uint8_t *data, si
 
     if (n >= 0) {
         ws->progressed = ws->progressed || n > 0;
-        ws->request->sent += (size_t)n;
+        ws->request->sent_bytes += (size_t)n;
         return n;
     }
     wslay_event_set_error(context, blocked ? WSLAY_ERR_WOULDBLOCK : WSLAY_ERR_CALLBACK_FAILURE);
@@ -132,7 +132,11 @@ static void on_frame(wslay_event_context_ptr context,
     uint64_t len = frame->payload_length;
 
     (void)context;
-    ws->frame_bytes = SOCKET_HEAD_BYTES + (len > UINT16_MAX ? 8 : len > SOCKET_SHORT ? 2 : 0) + len;
+    ws->frame_bytes = SOCKET_HEAD_BYTES +
+                      (len > UINT16_MAX             ? 8
+                       : len > SOCKET_SHORT_PAYLOAD ? 2
+                                                    : 0) +
+                      len;
     if (!wslay_is_ctrl_frame(frame->opcode))
         ws->fragments = !frame->fin;
 }
@@ -226,8 +230,8 @@ static bool queue_next(struct websocket *ws)
 
         json_open(&out, '{');
         if (m.position)
-            json_unsigned_of(&out, "id", m.position);
-        json_string_of(&out, "event", m.name);
+            json_put_unsigned(&out, "id", m.position);
+        json_put_string(&out, "event", m.name);
         json_name(&out, "data");
         buf_append(&out, m.json.data, m.json.len);
         json_close(&out, '}');
@@ -273,7 +277,7 @@ static void pump_socket(struct websockets *all, struct websocket *ws, bool read)
         return;
     }
     if (!want_write)
-        http_stream_sleep(ws->request->x.stream, ws->request);
+        http_stream_watch(ws->request->x.stream, ws->request);
     if (is_context_idle(ws))
         close_context(ws);
     update_epoll(all, ws, want_write);

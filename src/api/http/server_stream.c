@@ -59,13 +59,13 @@ static ssize_t on_read_body(void *cls, uint64_t position, char *out, size_t max)
     struct server_request *req = cls;
 
     (void)position;
-    if (req->x.gone)
+    if (req->x.disconnected)
         return MHD_CONTENT_READER_END_OF_STREAM;
     if (req->pending_at == req->pending.len && !refill_pending(req)) {
         if (http_stream_has_ended(req->x.stream))
             return MHD_CONTENT_READER_END_OF_STREAM;
-        req->x.until_us = clock_now_us() + STREAM_KEEPALIVE_US;
-        http_stream_sleep(req->x.stream, req);
+        req->x.deadline_us = clock_now_us() + STREAM_KEEPALIVE_US;
+        http_stream_watch(req->x.stream, req);
         server_suspend(req);
         return 0;
     }
@@ -73,11 +73,11 @@ static ssize_t on_read_body(void *cls, uint64_t position, char *out, size_t max)
 
     memcpy(out, req->pending.data + req->pending_at, n);
     req->pending_at += n;
-    req->sent += n;
+    req->sent_bytes += n;
     return (ssize_t)n;
 }
 
-enum MHD_Result server_stream(struct server_request *req)
+enum MHD_Result server_start_stream(struct server_request *req)
 {
     struct MHD_Response *r = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, STREAM_BLOCK,
                                                                on_read_body, req, /* free= */ NULL);

@@ -10,12 +10,12 @@
 
 #define CONTEXT "kith session"
 
-void session_name(char ret[SESSION_NAME_SIZE], const struct ulid *self)
+void session_format_name(char ret[SESSION_NAME_SIZE], const struct ulid *self)
 {
     snprintf(ret, SESSION_NAME_SIZE, "kith-%s", ulid_text(self).s);
 }
 
-static bool is_same(struct bytes a, struct bytes b)
+static bool equal_constant_time(struct bytes a, struct bytes b)
 {
     unsigned differ = 0;
 
@@ -32,7 +32,7 @@ static void print_hex(struct buf *out, const struct key32 *key)
 }
 
 /* The format is "SECONDS.MAC". */
-void session_value(struct buf *out, struct bytes token, kith_time until_us)
+void session_write_cookie(struct buf *out, struct bytes token, kith_time until_us)
 {
     size_t at = out->len;
     struct key32 mac;
@@ -53,14 +53,14 @@ bool session_is_valid(struct bytes value, struct bytes token, kith_time now_us)
         read_number(bytes_of(value.data, (size_t)(dot - value.data)), &until_s) != 0 ||
         until_s > INT64_MAX / KITH_SEC || (kith_time)until_s * KITH_SEC <= now_us)
         return false;
-    session_value(&expected, token, (kith_time)until_s * KITH_SEC);
-    bool same = is_same(buf_bytes(&expected), value);
+    session_write_cookie(&expected, token, (kith_time)until_s * KITH_SEC);
+    bool same = equal_constant_time(buf_bytes(&expected), value);
 
     buf_deinit(&expected);
     return same;
 }
 
-void session_key(struct buf *out, struct bytes value, struct bytes token)
+void session_write_key(struct buf *out, struct bytes value, struct bytes token)
 {
     struct key32 mac;
 
@@ -72,8 +72,8 @@ bool session_has_key(struct bytes value, struct bytes key, struct bytes token)
 {
     struct buf expected = {0};
 
-    session_key(&expected, value, token);
-    bool same = is_same(buf_bytes(&expected), key);
+    session_write_key(&expected, value, token);
+    bool same = equal_constant_time(buf_bytes(&expected), key);
 
     buf_deinit(&expected);
     return same;
@@ -81,36 +81,37 @@ bool session_has_key(struct bytes value, struct bytes key, struct bytes token)
 
 /* ---- cookies for API tokens: "HASH-SECONDS.MAC" ---- */
 
-#define HOLDER_LEN (2 * sizeof(struct key32))
+#define HASH_TEXT_LEN (2 * sizeof(struct key32))
 
-static struct key32 derive_mac_key(struct bytes holder_text, struct bytes token)
+static struct key32 derive_mac_key(struct bytes hash_text, struct bytes token)
 {
     struct key32 key;
 
-    keys_mac(&key, token, CONTEXT " of a holder", holder_text);
+    keys_mac(&key, token, CONTEXT " of a holder", hash_text);
     return key;
 }
 
-void session_holder_value(struct buf *out, const struct key32 *holder, struct bytes token,
-                          kith_time until_us)
+void session_write_api_cookie(struct buf *out, const struct key32 *token_hash, struct bytes token,
+                              kith_time until_us)
 {
     size_t at = out->len;
 
-    print_hex(out, holder);
-    struct key32 key = derive_mac_key(bytes_of(out->data + at, HOLDER_LEN), token);
+    print_hex(out, token_hash);
+    struct key32 key = derive_mac_key(bytes_of(out->data + at, HASH_TEXT_LEN), token);
 
     buf_byte(out, '-');
-    session_value(out, bytes_of(key.b, sizeof(key.b)), until_us);
+    session_write_cookie(out, bytes_of(key.b, sizeof(key.b)), until_us);
 }
 
-bool session_holder(struct key32 *ret, struct bytes value, struct bytes token, kith_time now_us)
+bool session_verify_api_cookie(struct key32 *ret, struct bytes value, struct bytes token,
+                               kith_time now_us)
 {
-    if (value.len <= HOLDER_LEN || value.data[HOLDER_LEN] != '-')
+    if (value.len <= HASH_TEXT_LEN || value.data[HASH_TEXT_LEN] != '-')
         return false;
-    struct key32 key = derive_mac_key(bytes_of(value.data, HOLDER_LEN), token);
+    struct key32 key = derive_mac_key(bytes_of(value.data, HASH_TEXT_LEN), token);
 
-    if (!session_is_valid(bytes_of(value.data + HOLDER_LEN + 1, value.len - HOLDER_LEN - 1),
+    if (!session_is_valid(bytes_of(value.data + HASH_TEXT_LEN + 1, value.len - HASH_TEXT_LEN - 1),
                           bytes_of(key.b, sizeof(key.b)), now_us))
         return false;
-    return ascii_read_hex(bytes_of(value.data, HOLDER_LEN), ret->b, sizeof(ret->b));
+    return ascii_read_hex(bytes_of(value.data, HASH_TEXT_LEN), ret->b, sizeof(ret->b));
 }

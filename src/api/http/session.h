@@ -15,10 +15,10 @@
 #define SESSION_NAME_SIZE 32
 
 /* The cookie's name includes the node id, because browsers share cookies between the ports of a host. */
-void session_name(char ret[SESSION_NAME_SIZE], const struct ulid *self);
+void session_format_name(char ret[SESSION_NAME_SIZE], const struct ulid *self);
 
 /* Writes the cookie for a client that signed in with the host token. `until_us` is wall-clock time. */
-void session_value(struct buf *out, struct bytes token, kith_time until_us);
+void session_write_cookie(struct buf *out, struct bytes token, kith_time until_us);
 
 /* True if the cookie was issued for this token, and has not expired. */
 bool session_is_valid(struct bytes value, struct bytes token, kith_time now_us);
@@ -27,13 +27,14 @@ bool session_is_valid(struct bytes value, struct bytes token, kith_time now_us);
  * storage of its origin. The page sends the key as a header, or in the query where it cannot set headers. */
 #define SESSION_KEY_HEADER    "X-Kith-Session-Key"
 #define SESSION_KEY_PARAMETER "session_key"
-void session_key(struct buf *out, struct bytes value, struct bytes token);
+void session_write_key(struct buf *out, struct bytes value, struct bytes token);
 bool session_has_key(struct bytes value, struct bytes key, struct bytes token);
 
 /* These write and verify the cookie for an API token. It contains that token's hash, so it is valid only while that
  * token is. `token` is the host token, from which the MAC key is derived. */
-void session_holder_value(struct buf *out, const struct key32 *holder, struct bytes token,
-                          kith_time until_us);
-bool session_holder(struct key32 *ret, struct bytes value, struct bytes token, kith_time now_us);
+void session_write_api_cookie(struct buf *out, const struct key32 *token_hash, struct bytes token,
+                              kith_time until_us);
+bool session_verify_api_cookie(struct key32 *ret, struct bytes value, struct bytes token,
+                               kith_time now_us);
 
 #endif

@@ -10,11 +10,11 @@ void show_members(struct buf *out, struct directory *d)
         if (!directory_permits_node(d, m->info.name))
             continue;
         json_open(out, '{');
-        json_ulid_of(out, "id", &m->info.id);
-        json_text_of(out, "name", m->info.name);
-        json_text_of(out, "addr", m->info.host);
-        json_string_of(out, "state", member_state_shown(m->info.state, m->info.restarting));
-        json_unsigned_of(out, "incarnation", m->info.incarnation);
+        json_put_ulid(out, "id", &m->info.id);
+        json_put_text(out, "name", m->info.name);
+        json_put_text(out, "addr", m->info.host);
+        json_put_string(out, "state", member_state_label(m->info.state, m->info.restarting));
+        json_put_unsigned(out, "incarnation", m->info.incarnation);
         show_pairs(out, "tags", m->info.tags, m->info.tags_n);
         json_close(out, '}');
     }
@@ -32,12 +32,12 @@ static void show_checks(struct buf *out, const struct lookup_endpoint *e)
         const struct endpoint_check *check = &e->checks[i];
 
         json_open(out, '{');
-        json_text_of(out, "id", check->id);
-        json_text_of(out, "name", check->name);
-        json_text_of(out, "notes", check->notes);
-        json_unsigned_of(out, "ttl_ms", check->ttl_ms);
-        json_string_of(out, "health", endpoint_health_name(check->health));
-        json_text_of(out, "output", check->output);
+        json_put_text(out, "id", check->id);
+        json_put_text(out, "name", check->name);
+        json_put_text(out, "notes", check->notes);
+        json_put_unsigned(out, "ttl_ms", check->ttl_ms);
+        json_put_string(out, "health", endpoint_health_name(check->health));
+        json_put_text(out, "output", check->output);
         json_close(out, '}');
     }
     json_close(out, ']');
@@ -48,25 +48,25 @@ void show_endpoint(struct buf *out, const struct dir_service *s, const struct lo
     const struct lookup_service *service = &s->info;
 
     json_open(out, '{');
-    json_ulid_of(out, "instance", &e->instance);
-    json_ulid_of(out, "node", &e->node);
-    json_text_of(out, "node_name", e->node_name);
-    json_text_of(out, "addr", e->addr);
-    json_text_of(out, "port_name", e->port_name);
-    json_unsigned_of(out, "port", e->port);
-    json_string_of(out, "health", endpoint_health_name(e->health));
-    json_text_of(out, "output", e->output);
-    json_unsigned_of(out, "weight", e->weight);
+    json_put_ulid(out, "instance", &e->instance);
+    json_put_ulid(out, "node", &e->node);
+    json_put_text(out, "node_name", e->node_name);
+    json_put_text(out, "addr", e->addr);
+    json_put_text(out, "port_name", e->port_name);
+    json_put_unsigned(out, "port", e->port);
+    json_put_string(out, "health", endpoint_health_name(e->health));
+    json_put_text(out, "output", e->output);
+    json_put_unsigned(out, "weight", e->weight);
     if (e->own_tags) {
-        json_texts_of(out, "tags", e->tags, e->tags_n);
+        json_put_texts(out, "tags", e->tags, e->tags_n);
         show_pairs(out, "meta", e->meta, e->meta_n);
     } else {
-        json_texts_of(out, "tags", service->tags, service->tags_n);
+        json_put_texts(out, "tags", service->tags, service->tags_n);
         show_pairs(out, "meta", service->meta, service->meta_n);
     }
-    json_text_of(out, "registration", e->registration);
+    json_put_text(out, "registration", e->registration);
     if (e->by_host)
-        json_bool_of(out, "by_host", true);
+        json_put_bool(out, "by_host", true);
     show_checks(out, e);
     json_close(out, '}');
 }

@@ -136,7 +136,7 @@ static int add_param(struct target *t, struct bytes raw, struct arena *mem)
 }
 
 /* Strips "http://HOST" from a target in absolute form, as sent to proxies. */
-static struct bytes without_host(struct bytes raw)
+static struct bytes strip_scheme_and_host(struct bytes raw)
 {
     static const char *const schemes[] = {"http://", "https://"};
 
@@ -159,7 +159,7 @@ int target_parse(struct target *ret, struct bytes raw, struct arena *mem)
     *ret = (struct target){0};
     if (raw.len > TARGET_BYTES_MAX)
         return TARGET_LONG;
-    raw = without_host(raw);
+    raw = strip_scheme_and_host(raw);
     struct bytes rest = split_at(&raw, '#'), query;
 
     raw = split_at(&rest, '?');
@@ -175,7 +175,7 @@ int target_parse(struct target *ret, struct bytes raw, struct arena *mem)
 
 /* ---- parameters ---- */
 
-bool target_each(const struct target *t, const char *name, unsigned *at, struct bytes *ret)
+bool target_next_value(const struct target *t, const char *name, unsigned *at, struct bytes *ret)
 {
     while (*at < t->params_n) {
         const struct target_param *p = &t->params[(*at)++];
@@ -193,7 +193,7 @@ bool target_has(const struct target *t, const char *name)
     struct bytes value;
     unsigned at = 0;
 
-    return target_each(t, name, &at, &value);
+    return target_next_value(t, name, &at, &value);
 }
 
 struct bytes target_get(const struct target *t, const char *name)
@@ -201,7 +201,7 @@ struct bytes target_get(const struct target *t, const char *name)
     struct bytes value = {0};
     unsigned at = 0;
 
-    (void)target_each(t, name, &at, &value);
+    (void)target_next_value(t, name, &at, &value);
     return value;
 }
 
@@ -253,7 +253,7 @@ static const struct unit units[] = {
     {"h", 1000 * KITH_HOUR},
 };
 
-static const struct unit *unit_at(struct bytes text)
+static const struct unit *find_unit(struct bytes text)
 {
     for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
         if (bytes_starts(text, bytes_str(units[i].name)))
@@ -283,7 +283,7 @@ static int read_part(struct bytes *text, kith_time *ret)
         }
     }
     *text = bytes_of(text->data + at, text->len - at);
-    const struct unit *unit = unit_at(*text);
+    const struct unit *unit = find_unit(*text);
 
     if (!has_digits || !unit || __builtin_mul_overflow(whole, unit->nanos, ret))
         return TARGET_BAD;

@@ -43,7 +43,7 @@ bool target_has(const struct target *t, const char *name);
 /* Returns the first value of a parameter. Empty if it is absent. */
 struct bytes target_get(const struct target *t, const char *name);
 /* Iterates over the values of a parameter. Start with *at = 0. Returns false at the end. */
-bool target_each(const struct target *t, const char *name, unsigned *at, struct bytes *ret);
+bool target_next_value(const struct target *t, const char *name, unsigned *at, struct bytes *ret);
 /* True if the parameter is present, and neither "0" nor "false". */
 bool target_flag(const struct target *t, const char *name);
 

@@ -197,9 +197,9 @@ bool tls_matches_host(const struct tls *t, const char *name)
     return gnutls_x509_crt_check_hostname(t->latest->leaf, name) != 0;
 }
 
-int tls_certificate(gnutls_session_t session, const gnutls_datum_t *issuers, int issuers_n,
-                    const gnutls_pk_algorithm_t *kinds, int kinds_n, gnutls_pcert_st **ret,
-                    unsigned *ret_n, gnutls_privkey_t *ret_key)
+int tls_retrieve_certificate(gnutls_session_t session, const gnutls_datum_t *issuers, int issuers_n,
+                             const gnutls_pk_algorithm_t *kinds, int kinds_n, gnutls_pcert_st **ret,
+                             unsigned *ret_n, gnutls_privkey_t *ret_key)
 {
     struct cert_pair *p = in_use->latest;
 

@@ -36,8 +36,8 @@ bool tls_matches_host(const struct tls *t, const char *name);
 int64_t tls_expires_s(void);
 
 /* The GnuTLS callback for MHD_OPTION_HTTPS_CERT_CALLBACK. */
-int tls_certificate(gnutls_session_t session, const gnutls_datum_t *issuers, int issuers_n,
-                    const gnutls_pk_algorithm_t *kinds, int kinds_n, gnutls_pcert_st **ret,
-                    unsigned *ret_n, gnutls_privkey_t *ret_key);
+int tls_retrieve_certificate(gnutls_session_t session, const gnutls_datum_t *issuers, int issuers_n,
+                             const gnutls_pk_algorithm_t *kinds, int kinds_n, gnutls_pcert_st **ret,
+                             unsigned *ret_n, gnutls_privkey_t *ret_key);
 
 #endif

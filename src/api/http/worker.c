@@ -36,7 +36,7 @@ void *worker_reserve(struct exchange *x, size_t size, worker_function *destroy)
 {
     if (atomic_fetch_add(&reserved, 1) >= WORKERS_MAX) {
         atomic_fetch_sub(&reserved, 1);
-        x->response.retry = "2";
+        x->response.retry_after = "2";
         response_error(x, 429, "busy",
                        "this host is working on %d such requests: try again, or use another host",
                        WORKERS_MAX);
@@ -71,7 +71,7 @@ static void *run_worker(void *arg)
 void worker_poll(struct exchange *x)
 {
     x->state = EXCHANGE_PARKED;
-    x->until_us = x->hub->now_us + POLL_US;
+    x->deadline_us = x->hub->now_us + POLL_US;
 }
 
 static bool start_thread(struct worker *w, worker_function *run)
@@ -119,7 +119,7 @@ void *worker_result(const struct worker *w)
 
 bool worker_has_ended(struct exchange *x)
 {
-    if (x->gone)
+    if (x->disconnected)
         response_error(x, 400, "bad_request",
                        "the client has closed the connection: nothing was changed");
     else if (atomic_load(&x->worker->ended))

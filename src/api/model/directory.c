@@ -50,13 +50,13 @@ static inline struct dir_member *directory_find_member(const struct directory *d
     return TREE_FIND(dir_members, (struct dir_members *)(uintptr_t)&d->members, &key);
 }
 
-/* `id` is fingerprint_host() of the external host's name. */
+/* `id` is fingerprint_host_id() of the external host's name. */
 static inline struct dir_member *directory_find_host(const struct directory *d,
                                                      const struct ulid *id)
 {
     struct dir_member key = {.info = {.id = *id}};
 
-    return TREE_FIND(dir_members, (struct dir_members *)(uintptr_t)&d->hosts, &key);
+    return TREE_FIND(dir_members, (struct dir_members *)(uintptr_t)&d->external_hosts, &key);
 }
 
 /* ---- comparing members ---- */
@@ -99,7 +99,7 @@ void directory_init(struct directory *d, uint64_t start, const struct directory_
 {
     *d = (struct directory){.index = start, .floor = start, .host = *host};
     d->view = mem_alloc(sizeof(*d->view));
-    d->list.index = d->nodes.index = d->all_checks.index = d->any.index = start;
+    d->service_list.index = d->nodes.index = d->all_checks.index = d->any.index = start;
     for (unsigned i = 0; i < FINGERPRINT_HEALTHS; i++)
         d->checks[i].index = start;
     TAILQ_INIT(&d->gone);
@@ -133,8 +133,8 @@ void directory_deinit(struct directory *d)
     free_name(d, n);
     TREE_FOREACH_SAFE(m, dir_members, &d->members, next_member)
     free_member(&d->members, m);
-    TREE_FOREACH_SAFE(m, dir_members, &d->hosts, next_member)
-    free_member(&d->hosts, m);
+    TREE_FOREACH_SAFE(m, dir_members, &d->external_hosts, next_member)
+    free_member(&d->external_hosts, m);
     if (d->view)
         arena_deinit(&d->view->mem);
     mem_free(d->view);
@@ -145,16 +145,16 @@ void directory_deinit(struct directory *d)
 void directory_watch(struct resource *r, struct watcher *w)
 {
     directory_unwatch(w);
-    w->on = r;
+    w->watched = r;
     LIST_INSERT_HEAD(&r->watchers, w, link);
 }
 
 void directory_unwatch(struct watcher *w)
 {
-    if (!w->on)
+    if (!w->watched)
         return;
     LIST_REMOVE(w, link);
-    w->on = NULL;
+    w->watched = NULL;
 }
 
 void directory_wake(struct directory *d, struct resource *r)
@@ -178,7 +178,7 @@ static struct dir_name *name_of(struct resource *r)
                          : NULL;
 }
 
-void directory_change(struct directory *d, struct resource *r)
+void directory_bump_index(struct directory *d, struct resource *r)
 {
     struct dir_name *n = name_of(r);
 
@@ -200,7 +200,7 @@ static void mark_changed(struct directory *d, struct resource *r)
     if (d->rebuilding)
         r->changed = true;
     else
-        directory_change(d, r);
+        directory_bump_index(d, r);
 }
 
 /* ---- services ---- */
@@ -262,7 +262,7 @@ static void touch_node(void *arg, const struct ulid *node)
 }
 
 /* Marks the check lists of the given health states as changed. */
-static void change_checks(struct directory *d, const bool states[FINGERPRINT_HEALTHS])
+static void mark_checks_changed(struct directory *d, const bool states[FINGERPRINT_HEALTHS])
 {
     bool any = false;
 
@@ -276,38 +276,38 @@ static void change_checks(struct directory *d, const bool states[FINGERPRINT_HEA
 }
 
 /* Responses about checks include their service's index. `a` and `b` may be NULL. */
-static void change_checks_of(struct directory *d, const struct fingerprint *a,
-                             const struct fingerprint *b)
+static void mark_service_checks(struct directory *d, const struct fingerprint *a,
+                                const struct fingerprint *b)
 {
     bool states[FINGERPRINT_HEALTHS];
 
     for (unsigned i = 0; i < FINGERPRINT_HEALTHS; i++)
-        states[i] = (a && a->checked[i]) || (b && b->checked[i]);
-    change_checks(d, states);
+        states[i] = (a && a->has_check[i]) || (b && b->has_check[i]);
+    mark_checks_changed(d, states);
 }
 
-static void count_healths(struct directory *d, const struct fingerprint *p, bool add)
+static void count_healths(struct directory *d, const struct fingerprint *fp, bool add)
 {
-    for (unsigned i = 0; p && i < FINGERPRINT_HEALTHS; i++)
-        d->healths[i] += add ? p->healths[i] : UINT64_MAX - p->healths[i] + 1;
+    for (unsigned i = 0; fp && i < FINGERPRINT_HEALTHS; i++)
+        d->health_counts[i] += add ? fp->healths[i] : UINT64_MAX - fp->healths[i] + 1;
 }
 
 /* Takes ownership of `fp`, which is NULL if the service was removed. */
-static void set_fingerprint(struct directory *d, struct dir_name *n, struct fingerprint *p)
+static void set_fingerprint(struct directory *d, struct dir_name *n, struct fingerprint *fp)
 {
-    if (!n->fingerprint && p) {
+    if (!n->fingerprint && fp) {
         TAILQ_REMOVE(&d->gone, n, by_age);
         d->gone_n--;
         d->present_n++;
-    } else if (n->fingerprint && !p) {
+    } else if (n->fingerprint && !fp) {
         TAILQ_INSERT_TAIL(&d->gone, n, by_age);
         d->gone_n++;
         d->present_n--;
     }
     count_healths(d, n->fingerprint, /* add= */ false);
-    count_healths(d, p, /* add= */ true);
+    count_healths(d, fp, /* add= */ true);
     fingerprint_free(n->fingerprint);
-    n->fingerprint = p;
+    n->fingerprint = fp;
 }
 
 static void remove_service(struct directory *d, struct dir_name *n)
@@ -315,20 +315,20 @@ static void remove_service(struct directory *d, struct dir_name *n)
     if (!n->fingerprint)
         return;
     fingerprint_compare(n->fingerprint, NULL, touch_node, d);
-    change_checks_of(d, n->fingerprint, NULL);
+    mark_service_checks(d, n->fingerprint, NULL);
     set_fingerprint(d, n, NULL);
     mark_changed(d, &n->resource);
-    mark_changed(d, &d->list);
+    mark_changed(d, &d->service_list);
 }
 
 static struct fingerprint *make_fingerprint(const struct lookup_service *update)
 {
     struct arena scratch = {0};
     struct lookup_service all = fingerprint_normalize(update, &scratch);
-    struct fingerprint *p = fingerprint_new(&all);
+    struct fingerprint *fp = fingerprint_new(&all);
 
     arena_deinit(&scratch);
-    return p;
+    return fp;
 }
 
 static void apply_service(struct directory *d, const struct lookup_service *update)
@@ -342,20 +342,20 @@ static void apply_service(struct directory *d, const struct lookup_service *upda
     }
     if (!n)
         n = add_absent_name(d, update->name);
-    struct fingerprint *p = make_fingerprint(update), *previous = n->fingerprint;
-    bool same = previous && fingerprint_equal(previous, p);
-    bool same_listed = previous && bytes_equal(previous->listed, p->listed);
+    struct fingerprint *fp = make_fingerprint(update), *previous = n->fingerprint;
+    bool same = previous && fingerprint_equal(previous, fp);
+    bool same_listed = previous && bytes_equal(previous->list_entry, fp->list_entry);
 
     if (!same) {
-        fingerprint_compare(previous, p, touch_node, d);
-        change_checks_of(d, previous, p);
+        fingerprint_compare(previous, fp, touch_node, d);
+        mark_service_checks(d, previous, fp);
     }
-    set_fingerprint(d, n, p);
+    set_fingerprint(d, n, fp);
     n->seen_round = d->round;
     if (!same)
         mark_changed(d, &n->resource);
     if (!same_listed)
-        mark_changed(d, &d->list);
+        mark_changed(d, &d->service_list);
 }
 
 /* ---- members ---- */
@@ -366,10 +366,10 @@ static void touch_services_on(struct directory *d, const struct ulid *node)
     struct dir_name *n;
 
     TREE_FOREACH (n, dir_names, &d->names) {
-        if (!n->fingerprint || !fingerprint_is_on(n->fingerprint, node))
+        if (!n->fingerprint || !fingerprint_has_node(n->fingerprint, node))
             continue;
         mark_changed(d, &n->resource);
-        change_checks_of(d, n->fingerprint, NULL);
+        mark_service_checks(d, n->fingerprint, NULL);
     }
 }
 
@@ -378,7 +378,7 @@ static void add_states(bool states[FINGERPRINT_HEALTHS], const struct lookup_mem
 {
     if (m->state == MEMBER_STATE_LEFT || m->state == MEMBER_STATE_UNKNOWN)
         return;
-    bool serves = member_state_serves(m->state, m->restarting);
+    bool serves = member_state_is_serving(m->state, m->restarting);
 
     states[serves ? ENDPOINT_HEALTH_PASSING : ENDPOINT_HEALTH_CRITICAL] = true;
     for (uint32_t i = 0; i < m->checks_n; i++) {
@@ -393,16 +393,16 @@ static void remove_member(struct directory *d, struct dir_member *m)
     bool states[FINGERPRINT_HEALTHS] = {false};
 
     add_states(states, &m->info);
-    change_checks(d, states);
-    directory_change(d, &m->resource);
+    mark_checks_changed(d, states);
+    directory_bump_index(d, &m->resource);
     free_member(&d->members, m);
     mark_changed(d, &d->nodes);
 }
 
 static void remove_external_host(struct directory *d, struct dir_member *m)
 {
-    directory_change(d, &m->resource);
-    free_member(&d->hosts, m);
+    directory_bump_index(d, &m->resource);
+    free_member(&d->external_hosts, m);
     mark_changed(d, &d->nodes);
 }
 
@@ -411,7 +411,7 @@ static struct dir_member *find_by_reported_id(const struct directory *d, const s
 {
     struct dir_member *m;
 
-    TREE_FOREACH (m, dir_members, (struct dir_members *)(uintptr_t)&d->hosts) {
+    TREE_FOREACH (m, dir_members, (struct dir_members *)(uintptr_t)&d->external_hosts) {
         if (ulid_equal(&m->reported_id, id))
             return m;
     }
@@ -420,14 +420,14 @@ static struct dir_member *find_by_reported_id(const struct directory *d, const s
 
 static void apply_external_host(struct directory *d, const struct lookup_member *update)
 {
-    struct ulid id = fingerprint_host(update->name);
+    struct ulid id = fingerprint_host_id(update->name);
     struct dir_member *m = directory_find_host(d, &id);
     bool same = m && member_same_details(&m->info, update);
 
     if (!m) {
         m = mem_alloc(sizeof(*m));
         m->info.id = id;
-        TREE_INSERT(dir_members, &d->hosts, m);
+        TREE_INSERT(dir_members, &d->external_hosts, m);
     }
     m->seen_round = d->round;
     if (same)
@@ -481,7 +481,7 @@ static void apply_member(struct directory *d, const struct lookup_member *update
     if (!same_state || !same_checks) {
         mark_changed(d, &m->own);
         mark_changed(d, &m->resource);
-        change_checks(d, states);
+        mark_checks_changed(d, states);
     }
     if (!same_state)
         mark_changed(d, &d->nodes);
@@ -507,7 +507,7 @@ static void drop_unreported(struct directory *d)
         if (m->seen_round != d->round)
             remove_member(d, m);
     }
-    TREE_FOREACH_SAFE(m, dir_members, &d->hosts, next_member)
+    TREE_FOREACH_SAFE(m, dir_members, &d->external_hosts, next_member)
     {
         if (m->seen_round != d->round)
             remove_external_host(d, m);
@@ -517,11 +517,11 @@ static void drop_unreported(struct directory *d)
 static void flush_change(struct directory *d, struct resource *r)
 {
     if (r->changed)
-        directory_change(d, r);
+        directory_bump_index(d, r);
 }
 
 /* Readers now have the new file, so the deferred changes take effect. */
-static void end_round(struct directory *d)
+static void finish_rebuild(struct directory *d)
 {
     struct dir_name *n;
     struct dir_member *m;
@@ -534,9 +534,9 @@ static void end_round(struct directory *d)
         flush_change(d, &m->own);
         flush_change(d, &m->resource);
     }
-    TREE_FOREACH (m, dir_members, &d->hosts)
+    TREE_FOREACH (m, dir_members, &d->external_hosts)
         flush_change(d, &m->resource);
-    flush_change(d, &d->list);
+    flush_change(d, &d->service_list);
     flush_change(d, &d->nodes);
     for (unsigned i = 0; i < FINGERPRINT_HEALTHS; i++)
         flush_change(d, &d->checks[i]);
@@ -558,11 +558,11 @@ void directory_apply(struct directory *d, const struct effect_lookup *e)
             apply_service(d, &e->services[i]);
     if (e->whole) {
         drop_unreported(d);
-        end_round(d);
+        finish_rebuild(d);
     }
     evict_absent_names(d);
-    if (e->number > d->number) {
-        d->number = e->number;
+    if (e->number > d->applied_seq) {
+        d->applied_seq = e->number;
         directory_wake(d, &d->progress);
     }
 }
@@ -572,7 +572,8 @@ void directory_apply(struct directory *d, const struct effect_lookup *e)
 bool directory_permits(struct directory *d, enum access_right permission, enum object_kind kind,
                        struct bytes name)
 {
-    if (!d->who || authority_allows(d->who, permission, authority_one(kind, name), /* why= */ NULL))
+    if (!d->who ||
+        authority_allows(d->who, permission, authority_object(kind, name), /* why= */ NULL))
         return true;
     d->filtered = true;
     return false;
@@ -619,13 +620,13 @@ static const struct dir_service *read_first_from(struct directory *d, struct dir
     const struct dir_service *s = NULL;
 
     for (; n && !s; n = TREE_NEXT(dir_names, &d->names, n)) {
-        if (n->fingerprint && (!node || fingerprint_is_on(n->fingerprint, node)))
+        if (n->fingerprint && (!node || fingerprint_has_node(n->fingerprint, node)))
             s = read_service(d, n);
     }
     return s;
 }
 
-const struct dir_service *directory_service(struct directory *d, struct bytes name)
+const struct dir_service *directory_read_service(struct directory *d, struct bytes name)
 {
     struct dir_name *n = directory_find_name(d, name);
 
@@ -703,7 +704,7 @@ const struct dir_member *directory_member(const struct directory *d, const struc
     return directory_find_member(d, id);
 }
 
-struct dir_member *directory_named(const struct directory *d, struct bytes name)
+struct dir_member *directory_member_by_name(const struct directory *d, struct bytes name)
 {
     struct dir_member *m;
 
@@ -716,14 +717,14 @@ struct dir_member *directory_named(const struct directory *d, struct bytes name)
 
 struct dir_member *directory_external_host(const struct directory *d, struct bytes name)
 {
-    struct ulid id = fingerprint_host(name);
+    struct ulid id = fingerprint_host_id(name);
 
-    return directory_named(d, name) ? NULL : directory_find_host(d, &id);
+    return directory_member_by_name(d, name) ? NULL : directory_find_host(d, &id);
 }
 
 const struct dir_member *directory_first_external(const struct directory *d)
 {
-    return TREE_FIRST(dir_members, (struct dir_members *)(uintptr_t)&d->hosts);
+    return TREE_FIRST(dir_members, (struct dir_members *)(uintptr_t)&d->external_hosts);
 }
 
 const struct dir_member *directory_first_member(const struct directory *d)

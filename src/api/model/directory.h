@@ -37,7 +37,7 @@ struct resource;
 
 struct watcher { /* embedded in the waiting object; inactive when zeroed */
     LIST_ENTRY(watcher) link;
-    struct resource *on;
+    struct resource *watched;
     void *owner; /* for the directory_host.woken callback */
 };
 
@@ -95,12 +95,14 @@ struct directory {
     struct dir_names names;
     struct dir_changes changes; /* names ordered by index */
     struct dir_members members;
-    struct dir_members hosts; /* external hosts, keyed by fingerprint_host() of their name */
+    struct dir_members
+        external_hosts; /* external hosts, keyed by fingerprint_host_id() of their name */
     struct dir_gone gone;
     uint32_t gone_n, present_n;
-    uint64_t healths[FINGERPRINT_HEALTHS]; /* endpoint counts per health state, over all services */
-    uint64_t index;                        /* the last index assigned */
-    uint64_t floor; /* the index of unknown names; at least that of every evicted name */
+    uint64_t health_counts
+        [FINGERPRINT_HEALTHS]; /* endpoint counts per health state, over all services */
+    uint64_t index;            /* the last index assigned */
+    uint64_t floor;            /* the index of unknown names; at least that of every evicted name */
     uint64_t round;
     bool rebuilding;  /* a full rebuild is in progress */
     bool ready;       /* the first rebuild has completed */
@@ -108,8 +110,8 @@ struct directory {
     /* The principal whose permissions filter the results; NULL for no filter. */
     const struct authority_subject *who;
     bool filtered; /* set when the filter hides something */
-    struct resource list, nodes;
-    uint64_t number;          /* sequence number of the last applied effect */
+    struct resource service_list, nodes;
+    uint64_t applied_seq;     /* sequence number of the last applied effect */
     struct resource progress; /* woken when `applied_seq` advances; its index is unused */
     struct resource any;      /* changes with each service and with the list of nodes */
     struct resource checks[FINGERPRINT_HEALTHS], all_checks;
@@ -133,7 +135,7 @@ bool directory_permits_node(struct directory *d, struct bytes name);
 /* ---- services, by name; these return NULL if there is none, or it cannot be read ---- */
 
 /* The result is valid until the next call that reads a service. */
-const struct dir_service *directory_service(struct directory *d, struct bytes name);
+const struct dir_service *directory_read_service(struct directory *d, struct bytes name);
 const struct dir_service *directory_first(struct directory *d);
 const struct dir_service *directory_next(const struct dir_service *s);
 /* The first service after `name` with endpoints on `node`, or on any node if that is NULL. */
@@ -157,7 +159,7 @@ const struct dir_name *directory_changed_after(const struct directory *d, uint64
 /* Returns NULL for an unknown member. Iteration is in id order. */
 const struct dir_member *directory_member(const struct directory *d, const struct ulid *id);
 /* Finds a member by name, or returns NULL. */
-struct dir_member *directory_named(const struct directory *d, struct bytes name);
+struct dir_member *directory_member_by_name(const struct directory *d, struct bytes name);
 const struct dir_member *directory_first_member(const struct directory *d);
 const struct dir_member *directory_next_member(const struct dir_member *m);
 
@@ -170,7 +172,7 @@ const struct dir_member *directory_first_external(const struct directory *d);
 struct resource *directory_resource(struct directory *d, struct bytes name);
 
 /* Assigns the next index to a resource, which may belong to another module, and wakes its watchers. */
-void directory_change(struct directory *d, struct resource *r);
+void directory_bump_index(struct directory *d, struct resource *r);
 
 /* Raises the counter to at least `index`. */
 void directory_advance_index(struct directory *d, uint64_t index);

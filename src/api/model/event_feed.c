@@ -31,7 +31,7 @@ void event_feed_deinit(struct event_feed *feed)
 void event_feed_follow(struct event_feed *feed)
 {
     feed->followers++;
-    feed->next_us = feed->hub->now_us;
+    feed->next_poll_us = feed->hub->now_us;
 }
 
 void event_feed_unfollow(struct event_feed *feed)
@@ -43,24 +43,24 @@ void event_feed_unfollow(struct event_feed *feed)
 
 kith_time event_feed_deadline(const struct event_feed *feed)
 {
-    return feed->followers ? feed->next_us : KITH_NEVER;
+    return feed->followers ? feed->next_poll_us : KITH_NEVER;
 }
 
 void event_feed_poll(struct event_feed *feed)
 {
-    struct get_events request = {.after = feed->last};
+    struct get_events request = {.after = feed->last_number};
     struct buf out = {0};
 
-    if (!feed->followers || !feed->ask || feed->hub->now_us < feed->next_us)
+    if (!feed->followers || !feed->rpc || feed->hub->now_us < feed->next_poll_us)
         return;
     if (!feed->synced) { /* fetch only the current position */
         request.newest = true;
         request.limit = 1;
     }
     get_events_encode(&out, &request);
-    feed->pending = peer_rpc_send(feed->ask, WIRE_GET_EVENTS, buf_bytes(&out), POLL_TIMEOUT_US);
+    feed->pending = peer_rpc_send(feed->rpc, WIRE_GET_EVENTS, buf_bytes(&out), POLL_TIMEOUT_US);
     /* A response reschedules the poll. If the request is lost, it is repeated after the timeout. */
-    feed->next_us = feed->hub->now_us + (feed->pending ? POLL_TIMEOUT_US : EVENT_FEED_POLL_US);
+    feed->next_poll_us = feed->hub->now_us + (feed->pending ? POLL_TIMEOUT_US : EVENT_FEED_POLL_US);
     buf_deinit(&out);
 }
 
@@ -72,7 +72,7 @@ static int append_json_chunk(const char *data, size_t len, void *out)
 
 static void add_event(struct event_feed *feed, const struct event_info *e)
 {
-    json_t *json = columns_object(reply_fields_of(WIRE_EVENTS)->columns, e);
+    json_t *json = columns_to_json(reply_fields_of(WIRE_EVENTS)->columns, e);
     struct event_feed_item *item = mem_alloc(sizeof(*item));
 
     item->position = feed->base + e->position;
@@ -86,15 +86,16 @@ static void add_event(struct event_feed *feed, const struct event_info *e)
 static void apply_events(struct event_feed *feed, const struct events *response)
 {
     /* The peer dropped events before they were polled. Clear the buffer, so that it has no gap. */
-    while (feed->count && response->events_n && response->events[0].position > feed->last + 1)
+    while (feed->count && response->events_n &&
+           response->events[0].position > feed->last_number + 1)
         drop_oldest(feed);
     for (uint32_t i = 0; i < response->events_n; i++) {
-        feed->last = response->events[i].position;
+        feed->last_number = response->events[i].position;
         if (feed->synced)
             add_event(feed, &response->events[i]);
     }
     if (response->events_n || !feed->synced)
-        directory_wake(&feed->hub->directory, &feed->any);
+        directory_wake(&feed->hub->directory, &feed->resource);
     feed->synced = true;
 }
 
@@ -108,7 +109,7 @@ bool event_feed_receive(struct event_feed *feed, uint64_t number, enum wire_kind
     if (!feed->pending || number != feed->pending)
         return false;
     feed->pending = 0;
-    feed->next_us = feed->hub->now_us + EVENT_FEED_POLL_US;
+    feed->next_poll_us = feed->hub->now_us + EVENT_FEED_POLL_US;
     if (kind == WIRE_EVENTS && events_decode(&response, payload, &mem, &err) == 0)
         apply_events(feed, &response);
     arena_deinit(&mem);
@@ -119,7 +120,7 @@ bool event_feed_receive(struct event_feed *feed, uint64_t number, enum wire_kind
 
 uint64_t event_feed_position(const struct event_feed *feed)
 {
-    return feed->base + feed->last;
+    return feed->base + feed->last_number;
 }
 
 bool event_feed_covers(const struct event_feed *feed, uint64_t position)

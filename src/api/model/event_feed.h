@@ -27,15 +27,15 @@ TAILQ_HEAD(event_feed_items, event_feed_item);
 
 struct event_feed {
     struct hub *hub;
-    struct peer_rpc *ask; /* channel to the peer; NULL until set */
-    uint64_t base;        /* offset added to the peer's event numbers */
-    uint64_t last;        /* the peer's number of the last event; 0 if none yet */
-    bool synced;          /* the starting position is known */
-    uint64_t pending;     /* id of the request in flight, or 0 */
-    kith_time next_us;    /* time of the next poll */
+    struct peer_rpc *rpc;   /* channel to the peer; NULL until set */
+    uint64_t base;          /* offset added to the peer's event numbers */
+    uint64_t last_number;   /* the peer's number of the last event; 0 if none yet */
+    bool synced;            /* the starting position is known */
+    uint64_t pending;       /* id of the request in flight, or 0 */
+    kith_time next_poll_us; /* time of the next poll */
     uint32_t followers, count;
     struct event_feed_items items; /* oldest first */
-    struct resource any;           /* woken by new events */
+    struct resource resource;      /* woken by new events */
 };
 
 void event_feed_init(struct event_feed *feed, struct hub *hub);

@@ -11,45 +11,45 @@ struct event_name {
     struct resource resource;
 };
 
-void event_list_init(struct event_list *e, struct directory *directory)
+void event_list_init(struct event_list *list, struct directory *directory)
 {
-    *e = (struct event_list){.directory = directory, .all = {.index = directory->index}};
-    TAILQ_INIT(&e->seen);
-    TAILQ_INIT(&e->names);
+    *list = (struct event_list){.directory = directory, .all = {.index = directory->index}};
+    TAILQ_INIT(&list->seen);
+    TAILQ_INIT(&list->names);
 }
 
-static void drop_oldest(struct event_list *e)
+static void drop_oldest(struct event_list *list)
 {
-    struct event_seen *s = TAILQ_FIRST(&e->seen);
+    struct event_seen *s = TAILQ_FIRST(&list->seen);
 
-    TAILQ_REMOVE(&e->seen, s, link);
-    e->seen_n--;
+    TAILQ_REMOVE(&list->seen, s, link);
+    list->seen_n--;
     arena_deinit(&s->mem);
     mem_free(s);
 }
 
-static void drop_name(struct event_list *e, struct event_name *n)
+static void drop_name(struct event_list *list, struct event_name *n)
 {
-    TAILQ_REMOVE(&e->names, n, by_use);
-    e->names_n--;
+    TAILQ_REMOVE(&list->names, n, by_use);
+    list->names_n--;
     mem_free(n);
 }
 
-void event_list_deinit(struct event_list *e)
+void event_list_deinit(struct event_list *list)
 {
-    while (e->seen_n)
-        drop_oldest(e);
-    while (e->names_n)
-        drop_name(e, TAILQ_FIRST(&e->names));
+    while (list->seen_n)
+        drop_oldest(list);
+    while (list->names_n)
+        drop_name(list, TAILQ_FIRST(&list->names));
 }
 
 /* ---- names ---- */
 
-static struct event_name *find_name(const struct event_list *e, struct bytes name)
+static struct event_name *find_name(const struct event_list *list, struct bytes name)
 {
     struct event_name *n;
 
-    TAILQ_FOREACH(n, &e->names, by_use)
+    TAILQ_FOREACH(n, &list->names, by_use)
     {
         if (bytes_equal(n->name, name))
             return n;
@@ -57,55 +57,55 @@ static struct event_name *find_name(const struct event_list *e, struct bytes nam
     return NULL;
 }
 
-static void evict_names(struct event_list *e)
+static void evict_names(struct event_list *list)
 {
     struct event_name *n, *next;
 
-    for (n = TAILQ_FIRST(&e->names); n && e->names_n >= EVENTS_NAMES_MAX; n = next) {
+    for (n = TAILQ_FIRST(&list->names); n && list->names_n >= EVENTS_NAMES_MAX; n = next) {
         next = TAILQ_NEXT(n, by_use);
         if (LIST_EMPTY(&n->resource.watchers))
-            drop_name(e, n);
+            drop_name(list, n);
     }
 }
 
-static struct event_name *add_name(struct event_list *e, struct bytes name)
+static struct event_name *add_name(struct event_list *list, struct bytes name)
 {
     struct event_name *n = mem_alloc(sizeof(*n) + name.len);
 
     memcpy(n + 1, name.data, name.len);
     n->name = bytes_of(n + 1, name.len);
-    n->resource.index = ++e->directory->index;
-    e->names_n++;
+    n->resource.index = ++list->directory->index;
+    list->names_n++;
     return n;
 }
 
-struct resource *event_list_resource(struct event_list *e, struct bytes name)
+struct resource *event_list_resource(struct event_list *list, struct bytes name)
 {
     if (!name.len)
-        return &e->all;
-    struct event_name *n = find_name(e, name);
+        return &list->all;
+    struct event_name *n = find_name(list, name);
 
     if (n) {
-        TAILQ_REMOVE(&e->names, n, by_use);
+        TAILQ_REMOVE(&list->names, n, by_use);
     } else {
-        evict_names(e);
-        n = add_name(e, name);
+        evict_names(list);
+        n = add_name(list, name);
     }
-    TAILQ_INSERT_TAIL(&e->names, n, by_use);
+    TAILQ_INSERT_TAIL(&list->names, n, by_use);
     return &n->resource;
 }
 
 /* ---- adding events ---- */
 
-static void change_name(struct event_list *e, struct bytes name)
+static void bump_name_index(struct event_list *list, struct bytes name)
 {
-    struct event_name *n = find_name(e, name);
+    struct event_name *n = find_name(list, name);
 
     if (n)
-        directory_change(e->directory, &n->resource);
+        directory_bump_index(list->directory, &n->resource);
 }
 
-void event_list_add(struct event_list *e, const struct user_event *event)
+void event_list_add(struct event_list *list, const struct user_event *event)
 {
     struct event_seen *s = mem_alloc(sizeof(*s));
 
@@ -115,18 +115,18 @@ void event_list_add(struct event_list *e, const struct user_event *event)
                                    .node_filter = arena_bytes(&s->mem, event->node_filter),
                                    .service_filter = arena_bytes(&s->mem, event->service_filter),
                                    .tag_filter = arena_bytes(&s->mem, event->tag_filter)};
-    TAILQ_INSERT_TAIL(&e->seen, s, link);
-    e->seen_n++;
-    if (e->seen_n > EVENTS_MAX) {
-        struct event_seen *oldest = TAILQ_FIRST(&e->seen);
+    TAILQ_INSERT_TAIL(&list->seen, s, link);
+    list->seen_n++;
+    if (list->seen_n > EVENTS_MAX) {
+        struct event_seen *oldest = TAILQ_FIRST(&list->seen);
 
         if (!bytes_equal(oldest->event.name, event->name))
-            change_name(e, oldest->event.name);
-        drop_oldest(e);
+            bump_name_index(list, oldest->event.name);
+        drop_oldest(list);
     }
-    change_name(e, event->name);
-    directory_change(e->directory, &e->all);
-    s->index = e->all.index;
+    bump_name_index(list, event->name);
+    directory_bump_index(list->directory, &list->all);
+    s->index = list->all.index;
 }
 
 /* ---- filters ---- */
@@ -144,7 +144,7 @@ static struct bytes strip_anchors(struct bytes filter, bool *ret_begin, bool *re
     return bytes_of(filter.data, filter.len - *ret_end);
 }
 
-bool event_filter_ok(struct bytes filter)
+bool event_filter_is_valid(struct bytes filter)
 {
     bool begin, end;
     struct bytes text = strip_anchors(filter, &begin, &end);

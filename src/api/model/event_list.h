@@ -34,20 +34,20 @@ struct event_list {
     struct resource all;
 };
 
-void event_list_init(struct event_list *e, struct directory *directory);
-void event_list_deinit(struct event_list *e); /* no watchers may remain */
+void event_list_init(struct event_list *list, struct directory *directory);
+void event_list_deinit(struct event_list *list); /* no watchers may remain */
 
 /* Copies the event. */
-void event_list_add(struct event_list *e, const struct user_event *event);
+void event_list_add(struct event_list *list, const struct user_event *event);
 
 /* Returns the resource of one event name, or of all events if `name` is empty. It is valid until the next call, or
  * for as long as it has watchers. */
-struct resource *event_list_resource(struct event_list *e, struct bytes name);
+struct resource *event_list_resource(struct event_list *list, struct bytes name);
 
 /* Substring match, optionally anchored by ^ and $. An empty filter matches everything. */
 bool event_match(struct bytes filter, struct bytes text);
 /* Whether event_match() supports the filter. Consul accepts any regular expression, but Kith only literals and
  * anchors. */
-bool event_filter_ok(struct bytes filter);
+bool event_filter_is_valid(struct bytes filter);
 
 #endif

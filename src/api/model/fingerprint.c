@@ -11,7 +11,7 @@
 
 /* ---- order ---- */
 
-struct ulid fingerprint_host(struct bytes name)
+struct ulid fingerprint_host_id(struct bytes name)
 {
     const char *text = (const char *)name.data;
     uint64_t half[2] = {lookup_hash("host", 4, text, name.len),
@@ -27,7 +27,7 @@ static struct ulid effective_node(const struct lookup_endpoint *e)
 {
     for (uint32_t i = 0; i < e->meta_n; i++) {
         if (bytes_equal_str(e->meta[i].key, LOOKUP_META_HOST))
-            return fingerprint_host(e->meta[i].value);
+            return fingerprint_host_id(e->meta[i].value);
     }
     return e->node;
 }
@@ -53,7 +53,7 @@ static int compare_ranked(const void *a, const void *b)
 }
 
 /* Finds the tag at this position that was moved to meta because of its length. */
-static const struct pair *long_tag(const struct lookup_endpoint *e, uint32_t position)
+static const struct pair *find_long_tag(const struct lookup_endpoint *e, uint32_t position)
 {
     char key[sizeof(LOOKUP_META_TAG) + 10];
 
@@ -65,7 +65,7 @@ static const struct pair *long_tag(const struct lookup_endpoint *e, uint32_t pos
     return NULL;
 }
 
-static void put_long_tags(struct lookup_endpoint *e, struct arena *mem)
+static void restore_long_tags(struct lookup_endpoint *e, struct arena *mem)
 {
     uint32_t count = 0, next = 0;
 
@@ -77,7 +77,7 @@ static void put_long_tags(struct lookup_endpoint *e, struct arena *mem)
 
     count += e->tags_n;
     for (uint32_t i = 0; i < count; i++) {
-        const struct pair *p = long_tag(e, i);
+        const struct pair *p = find_long_tag(e, i);
 
         if (p)
             all[i] = p->value;
@@ -105,7 +105,7 @@ struct lookup_service fingerprint_normalize(const struct lookup_service *s, stru
         qsort(ranks, count, sizeof(*ranks), compare_ranked);
     for (uint32_t i = 0; i < count; i++) {
         list[i] = *ranks[i].endpoint;
-        put_long_tags(&list[i], mem);
+        restore_long_tags(&list[i], mem);
     }
     all.endpoints = list;
     all.endpoints_n = count;
@@ -177,7 +177,7 @@ static int compare_texts(const void *a, const void *b)
 }
 
 /* Collects the tags of the service and its endpoints, with duplicates. The caller frees the array. */
-static struct bytes *all_tags(const struct lookup_service *s, size_t *ret_n)
+static struct bytes *collect_tags(const struct lookup_service *s, size_t *ret_n)
 {
     size_t max = s->tags_n, count = 0;
 
@@ -198,7 +198,7 @@ static struct bytes *all_tags(const struct lookup_service *s, size_t *ret_n)
 static void list_tags(const struct lookup_service *s, struct buf *out)
 {
     size_t count, kept = 0;
-    struct bytes *all = all_tags(s, &count);
+    struct bytes *all = collect_tags(s, &count);
 
     buf_byte(out, s->endpoints_n ? '+' : '-');
     if (count)
@@ -240,17 +240,17 @@ static uint32_t count_nodes(const struct lookup_service *s)
     return count;
 }
 
-static void mark_check_states(struct fingerprint *p, const struct lookup_endpoint *e)
+static void mark_check_states(struct fingerprint *fp, const struct lookup_endpoint *e)
 {
     for (uint32_t i = 0; i < e->checks_n; i++) {
         if (e->checks[i].health < FINGERPRINT_HEALTHS)
-            p->checked[e->checks[i].health] = true;
+            fp->has_check[e->checks[i].health] = true;
     }
     if (!e->checks_n && endpoint_is_checked(e) && endpoint_own_health(e) < FINGERPRINT_HEALTHS)
-        p->checked[endpoint_own_health(e)] = true;
+        fp->has_check[endpoint_own_health(e)] = true;
 }
 
-static void fill_parts(struct fingerprint *p, const struct lookup_service *s)
+static void fill_parts(struct fingerprint *fp, const struct lookup_service *s)
 {
     struct fingerprint_part *part = NULL;
 
@@ -260,14 +260,14 @@ static void fill_parts(struct fingerprint *p, const struct lookup_service *s)
         struct ulid node = effective_node(e);
 
         if (!part || !ulid_equal(&part->node, &node)) {
-            part = &p->parts[p->parts_n++];
+            part = &fp->parts[fp->parts_n++];
             *part = (struct fingerprint_part){.node = node};
         }
         part->hash = add_endpoint(part->hash, e);
         if (e->health >= FINGERPRINT_HEALTHS)
             continue;
-        p->healths[e->health]++;
-        mark_check_states(p, e);
+        fp->healths[e->health]++;
+        mark_check_states(fp, e);
     }
 }
 
@@ -277,20 +277,20 @@ struct fingerprint *fingerprint_new(const struct lookup_service *s)
     struct buf listed = {0};
 
     list_tags(s, &listed);
-    struct fingerprint *p = mem_alloc(sizeof(*p) + parts_size + listed.len);
-    uint8_t *tail = (uint8_t *)p->parts + parts_size;
+    struct fingerprint *fp = mem_alloc(sizeof(*fp) + parts_size + listed.len);
+    uint8_t *tail = (uint8_t *)fp->parts + parts_size;
 
-    p->labels_hash = hash_labels(s);
-    fill_parts(p, s);
+    fp->labels_hash = hash_labels(s);
+    fill_parts(fp, s);
     memcpy(tail, listed.data, listed.len);
-    p->listed = bytes_of(tail, listed.len);
+    fp->list_entry = bytes_of(tail, listed.len);
     buf_deinit(&listed);
-    return p;
+    return fp;
 }
 
-void fingerprint_free(struct fingerprint *p)
+void fingerprint_free(struct fingerprint *fp)
 {
-    mem_free(p);
+    mem_free(fp);
 }
 
 /* ---- comparing ---- */
@@ -309,10 +309,10 @@ bool fingerprint_equal(const struct fingerprint *a, const struct fingerprint *b)
     return same;
 }
 
-bool fingerprint_is_on(const struct fingerprint *p, const struct ulid *node)
+bool fingerprint_has_node(const struct fingerprint *fp, const struct ulid *node)
 {
-    for (uint32_t i = 0; i < p->parts_n; i++) {
-        if (ulid_equal(&p->parts[i].node, node))
+    for (uint32_t i = 0; i < fp->parts_n; i++) {
+        if (ulid_equal(&fp->parts[i].node, node))
             return true;
     }
     return false;

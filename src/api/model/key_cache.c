@@ -47,179 +47,179 @@ static void free_bytes(struct bytes b)
 
 /* ---- setup and teardown ---- */
 
-void key_cache_init(struct key_cache *s, struct directory *directory)
+void key_cache_init(struct key_cache *kc, struct directory *directory)
 {
-    *s = (struct key_cache){.directory = directory, .floor = directory->index};
-    s->all_sessions.index = directory->index;
-    TAILQ_INIT(&s->gone);
-    TAILQ_INIT(&s->used);
+    *kc = (struct key_cache){.directory = directory, .floor = directory->index};
+    kc->all_sessions.index = directory->index;
+    TAILQ_INIT(&kc->gone);
+    TAILQ_INIT(&kc->lru);
 }
 
-static void free_key(struct key_cache *s, struct key_cache_key *k)
+static void free_key(struct key_cache *kc, struct key_cache_key *k)
 {
-    TREE_REMOVE(key_cache_keys, k->exists ? &s->keys : &s->absent, k);
+    TREE_REMOVE(key_cache_keys, k->exists ? &kc->keys : &kc->absent, k);
     if (!k->exists) {
-        TAILQ_REMOVE(&s->gone, k, by_age);
-        s->gone_n--;
+        TAILQ_REMOVE(&kc->gone, k, by_age);
+        kc->gone_n--;
     }
     free_bytes(k->name);
     free_bytes(k->info.value);
     mem_free(k);
 }
 
-static void free_session(struct key_cache *s, struct key_cache_session *t)
+static void free_session(struct key_cache *kc, struct key_cache_session *sess)
 {
-    TREE_REMOVE(key_cache_sessions, &s->sessions, t);
-    arena_deinit(&t->mem);
-    mem_free(t);
+    TREE_REMOVE(key_cache_sessions, &kc->sessions, sess);
+    arena_deinit(&sess->mem);
+    mem_free(sess);
 }
 
-static void free_view(struct key_cache *s, struct key_cache_view *v)
+static void free_view(struct key_cache *kc, struct key_cache_view *v)
 {
-    TREE_REMOVE(key_cache_views, &s->views, v);
-    TAILQ_REMOVE(&s->used, v, by_use);
-    s->views_n--;
+    TREE_REMOVE(key_cache_views, &kc->views, v);
+    TAILQ_REMOVE(&kc->lru, v, by_use);
+    kc->views_n--;
     free_bytes(v->prefix);
     free_bytes(v->separator);
     mem_free(v);
 }
 
-void key_cache_deinit(struct key_cache *s)
+void key_cache_deinit(struct key_cache *kc)
 {
     struct key_cache_key *k, *next_key;
-    struct key_cache_session *t, *next_session;
+    struct key_cache_session *sess, *next_session;
     struct key_cache_view *v, *next_view;
 
-    TREE_FOREACH_SAFE(k, key_cache_keys, &s->keys, next_key)
-    free_key(s, k);
-    TREE_FOREACH_SAFE(k, key_cache_keys, &s->absent, next_key)
-    free_key(s, k);
-    TREE_FOREACH_SAFE(t, key_cache_sessions, &s->sessions, next_session)
-    free_session(s, t);
-    TREE_FOREACH_SAFE(v, key_cache_views, &s->views, next_view)
-    free_view(s, v);
+    TREE_FOREACH_SAFE(k, key_cache_keys, &kc->keys, next_key)
+    free_key(kc, k);
+    TREE_FOREACH_SAFE(k, key_cache_keys, &kc->absent, next_key)
+    free_key(kc, k);
+    TREE_FOREACH_SAFE(sess, key_cache_sessions, &kc->sessions, next_session)
+    free_session(kc, sess);
+    TREE_FOREACH_SAFE(v, key_cache_views, &kc->views, next_view)
+    free_view(kc, v);
 }
 
 /* ---- resources ---- */
 
-static void wake_watchers(struct key_cache *s, struct resource *r)
+static void wake_watchers(struct key_cache *kc, struct resource *r)
 {
     struct watcher *w;
 
     while ((w = LIST_FIRST(&r->watchers)) != NULL) {
         directory_unwatch(w);
-        s->directory->host.woken(s->directory->host.arg, w);
+        kc->directory->host.woken(kc->directory->host.arg, w);
     }
 }
 
-static void bump_index(struct key_cache *s, struct resource *r)
+static void bump_index(struct key_cache *kc, struct resource *r)
 {
-    r->index = ++s->directory->index;
-    wake_watchers(s, r);
+    r->index = ++kc->directory->index;
+    wake_watchers(kc, r);
 }
 
-static struct key_cache_key *find_key(const struct key_cache *s, struct bytes name)
+static struct key_cache_key *find_key(const struct key_cache *kc, struct bytes name)
 {
     struct key_cache_key key = {.name = name};
-    struct key_cache *all = (struct key_cache *)(uintptr_t)s;
+    struct key_cache *all = (struct key_cache *)(uintptr_t)kc;
     struct key_cache_key *k = TREE_FIND(key_cache_keys, &all->keys, &key);
 
     return k ? k : TREE_FIND(key_cache_keys, &all->absent, &key);
 }
 
 /* Evicts the oldest unwatched absent keys beyond KEY_CACHE_GONE_MAX. */
-static void evict_absent_keys(struct key_cache *s)
+static void evict_absent_keys(struct key_cache *kc)
 {
     struct key_cache_key *k, *next;
 
-    for (k = TAILQ_FIRST(&s->gone); k && s->gone_n > KEY_CACHE_GONE_MAX; k = next) {
+    for (k = TAILQ_FIRST(&kc->gone); k && kc->gone_n > KEY_CACHE_GONE_MAX; k = next) {
         next = TAILQ_NEXT(k, by_age);
         if (!LIST_EMPTY(&k->resource.watchers))
             continue;
-        if (k->resource.index > s->floor)
-            s->floor = k->resource.index;
-        free_key(s, k);
+        if (k->resource.index > kc->floor)
+            kc->floor = k->resource.index;
+        free_key(kc, k);
     }
 }
 
 /* The new entry starts as absent. */
-static struct key_cache_key *add_key(struct key_cache *s, struct bytes name)
+static struct key_cache_key *add_key(struct key_cache *kc, struct bytes name)
 {
     struct key_cache_key *k = mem_alloc(sizeof(*k));
 
     k->name = dup_bytes(name);
-    k->resource.index = s->floor;
-    TREE_INSERT(key_cache_keys, &s->absent, k);
-    TAILQ_INSERT_TAIL(&s->gone, k, by_age);
-    s->gone_n++;
+    k->resource.index = kc->floor;
+    TREE_INSERT(key_cache_keys, &kc->absent, k);
+    TAILQ_INSERT_TAIL(&kc->gone, k, by_age);
+    kc->gone_n++;
     return k;
 }
 
-static void mark_present(struct key_cache *s, struct key_cache_key *k)
+static void mark_present(struct key_cache *kc, struct key_cache_key *k)
 {
-    TREE_REMOVE(key_cache_keys, &s->absent, k);
-    TAILQ_REMOVE(&s->gone, k, by_age);
-    s->gone_n--;
-    TREE_INSERT(key_cache_keys, &s->keys, k);
+    TREE_REMOVE(key_cache_keys, &kc->absent, k);
+    TAILQ_REMOVE(&kc->gone, k, by_age);
+    kc->gone_n--;
+    TREE_INSERT(key_cache_keys, &kc->keys, k);
     k->exists = true;
 }
 
-static void mark_absent(struct key_cache *s, struct key_cache_key *k)
+static void mark_absent(struct key_cache *kc, struct key_cache_key *k)
 {
-    TREE_REMOVE(key_cache_keys, &s->keys, k);
-    TREE_INSERT(key_cache_keys, &s->absent, k);
-    TAILQ_INSERT_TAIL(&s->gone, k, by_age);
-    s->gone_n++;
+    TREE_REMOVE(key_cache_keys, &kc->keys, k);
+    TREE_INSERT(key_cache_keys, &kc->absent, k);
+    TAILQ_INSERT_TAIL(&kc->gone, k, by_age);
+    kc->gone_n++;
     k->exists = false;
 }
 
-struct resource *key_cache_key_resource(struct key_cache *s, struct bytes name)
+struct resource *key_cache_key_resource(struct key_cache *kc, struct bytes name)
 {
-    struct key_cache_key *k = find_key(s, name);
+    struct key_cache_key *k = find_key(kc, name);
 
     if (!k) {
-        evict_absent_keys(s);
-        k = add_key(s, name);
+        evict_absent_keys(kc);
+        k = add_key(kc, name);
     }
     return &k->resource;
 }
 
-static void evict_views(struct key_cache *s)
+static void evict_views(struct key_cache *kc)
 {
     struct key_cache_view *v, *next;
 
-    for (v = TAILQ_FIRST(&s->used); v && s->views_n >= KEY_CACHE_VIEWS_MAX; v = next) {
+    for (v = TAILQ_FIRST(&kc->lru); v && kc->views_n >= KEY_CACHE_VIEWS_MAX; v = next) {
         next = TAILQ_NEXT(v, by_use);
         if (LIST_EMPTY(&v->resource.watchers))
-            free_view(s, v);
+            free_view(kc, v);
     }
 }
 
-struct resource *key_cache_view_resource(struct key_cache *s, enum key_cache_kind kind,
+struct resource *key_cache_view_resource(struct key_cache *kc, enum key_cache_kind kind,
                                          struct bytes prefix, struct bytes separator)
 {
     struct key_cache_view key = {.kind = kind, .prefix = prefix, .separator = separator};
-    struct key_cache_view *v = TREE_FIND(key_cache_views, &s->views, &key);
+    struct key_cache_view *v = TREE_FIND(key_cache_views, &kc->views, &key);
 
     if (v) {
-        TAILQ_REMOVE(&s->used, v, by_use);
+        TAILQ_REMOVE(&kc->lru, v, by_use);
     } else {
-        evict_views(s);
+        evict_views(kc);
         v = mem_alloc(sizeof(*v));
         v->kind = kind;
         v->prefix = dup_bytes(prefix);
         v->separator = dup_bytes(separator);
-        v->resource.index = ++s->directory->index;
-        TREE_INSERT(key_cache_views, &s->views, v);
-        s->views_n++;
+        v->resource.index = ++kc->directory->index;
+        TREE_INSERT(key_cache_views, &kc->views, v);
+        kc->views_n++;
     }
-    TAILQ_INSERT_TAIL(&s->used, v, by_use);
+    TAILQ_INSERT_TAIL(&kc->lru, v, by_use);
     return &v->resource;
 }
 
 /* ---- key changes ---- */
 
-struct bytes key_cache_fold(struct bytes name, struct bytes prefix, struct bytes separator)
+struct bytes key_cache_truncate_name(struct bytes name, struct bytes prefix, struct bytes separator)
 {
     for (size_t at = prefix.len; separator.len && at + separator.len <= name.len; at++) {
         struct bytes rest = bytes_of(name.data + at, name.len - at);
@@ -231,10 +231,10 @@ struct bytes key_cache_fold(struct bytes name, struct bytes prefix, struct bytes
 }
 
 /* Whether no other key produces the same entry in this listing. */
-static bool is_sole_source(const struct key_cache *s, const struct key_cache_view *v,
+static bool is_sole_source(const struct key_cache *kc, const struct key_cache_view *v,
                            struct bytes name)
 {
-    struct bytes folded = key_cache_fold(name, v->prefix, v->separator);
+    struct bytes folded = key_cache_truncate_name(name, v->prefix, v->separator);
     const struct key_info *k;
 
     bool truncated =
@@ -244,7 +244,7 @@ static bool is_sole_source(const struct key_cache *s, const struct key_cache_vie
 
     if (!truncated)
         return true; /* the key has its own entry */
-    for (k = key_cache_first(s, folded); k; k = key_cache_next(s, k, folded)) {
+    for (k = key_cache_first(kc, folded); k; k = key_cache_next(kc, k, folded)) {
         if (!bytes_equal(k->key, name))
             return false;
     }
@@ -252,15 +252,15 @@ static bool is_sole_source(const struct key_cache *s, const struct key_cache_vie
 }
 
 /* `names_changed` is set if the key was created or deleted. */
-static void touch_views(struct key_cache *s, struct bytes name, bool names_changed)
+static void touch_views(struct key_cache *kc, struct bytes name, bool names_changed)
 {
     struct key_cache_view *v;
 
-    TREE_FOREACH (v, key_cache_views, &s->views) {
+    TREE_FOREACH (v, key_cache_views, &kc->views) {
         if (v->kind == KEY_CACHE_NODE || !bytes_starts(name, v->prefix))
             continue;
-        if (v->kind == KEY_CACHE_TREE || (names_changed && is_sole_source(s, v, name)))
-            bump_index(s, &v->resource);
+        if (v->kind == KEY_CACHE_TREE || (names_changed && is_sole_source(kc, v, name)))
+            bump_index(kc, &v->resource);
     }
 }
 
@@ -271,16 +271,16 @@ static bool same_key(const struct key_info *a, const struct key_info *b)
            bytes_equal(a->value, b->value);
 }
 
-static void remove_key(struct key_cache *s, struct key_cache_key *k)
+static void remove_key(struct key_cache *kc, struct key_cache_key *k)
 {
     if (!k->exists)
         return;
-    mark_absent(s, k);
+    mark_absent(kc, k);
     free_bytes(k->info.value);
     k->info = (struct key_info){0};
     k->resource.alt_index = 0;
-    bump_index(s, &k->resource);
-    touch_views(s, k->name, /* names_changed= */ true);
+    bump_index(kc, &k->resource);
+    touch_views(kc, k->name, /* names_changed= */ true);
 }
 
 struct key_info key_cache_client_info(const struct key_info *reported)
@@ -294,140 +294,140 @@ struct key_info key_cache_client_info(const struct key_info *reported)
 
 /* Uses the key's own index if that is above the resource's previous index. Otherwise clients could mistake it for a
  * state they know, so a new index is used. */
-static void change_key(struct key_cache *s, struct key_cache_key *k, bool unknown)
+static void update_key_index(struct key_cache *kc, struct key_cache_key *k, bool unknown)
 {
     uint64_t previous = unknown ? 0 : k->resource.index;
 
-    k->resource.index = ++s->directory->index;
+    k->resource.index = ++kc->directory->index;
     k->resource.alt_index = k->info.index;
     if (k->info.index > previous)
         k->resource.index = k->info.index;
-    wake_watchers(s, &k->resource);
+    wake_watchers(kc, &k->resource);
 }
 
-static void apply_key(struct key_cache *s, const struct told_key *update)
+static void apply_key(struct key_cache *kc, const struct told_key *update)
 {
-    struct key_cache_key *k = find_key(s, update->info.key);
+    struct key_cache_key *k = find_key(kc, update->info.key);
     struct key_info info = key_cache_client_info(&update->info);
     bool unknown = !k;
 
     if (update->gone) {
         if (k)
-            remove_key(s, k);
+            remove_key(kc, k);
         return;
     }
     if (!k)
-        k = add_key(s, update->info.key);
-    k->seen_round = s->round;
+        k = add_key(kc, update->info.key);
+    k->seen_round = kc->round;
     if (k->exists && same_key(&k->info, &info))
         return;
     bool created = !k->exists;
 
     if (created)
-        mark_present(s, k);
+        mark_present(kc, k);
     free_bytes(k->info.value);
     k->info = info;
     k->info.key = k->name;
     k->info.value = dup_bytes(info.value);
-    directory_advance_index(s->directory, info.index);
-    change_key(s, k, unknown);
-    touch_views(s, k->name, created);
+    directory_advance_index(kc->directory, info.index);
+    update_key_index(kc, k, unknown);
+    touch_views(kc, k->name, created);
 }
 
 /* ---- sessions ---- */
 
-static struct key_cache_session *find_session(const struct key_cache *s, const struct ulid *id)
+static struct key_cache_session *find_session(const struct key_cache *kc, const struct ulid *id)
 {
     struct key_cache_session key = {.info = {.id = *id}};
 
-    return TREE_FIND(key_cache_sessions, (struct key_cache_sessions *)(uintptr_t)&s->sessions,
+    return TREE_FIND(key_cache_sessions, (struct key_cache_sessions *)(uintptr_t)&kc->sessions,
                      &key);
 }
 
-static void touch_node(struct key_cache *s, const struct ulid *node)
+static void touch_node(struct key_cache *kc, const struct ulid *node)
 {
     struct key_cache_view key = {.kind = KEY_CACHE_NODE, .prefix = ulid_bytes(node)};
-    struct key_cache_view *v = TREE_FIND(key_cache_views, &s->views, &key);
+    struct key_cache_view *v = TREE_FIND(key_cache_views, &kc->views, &key);
 
     if (v)
-        bump_index(s, &v->resource);
-    bump_index(s, &s->all_sessions);
+        bump_index(kc, &v->resource);
+    bump_index(kc, &kc->all_sessions);
 }
 
-static void remove_session(struct key_cache *s, struct key_cache_session *t)
+static void remove_session(struct key_cache *kc, struct key_cache_session *sess)
 {
-    struct ulid node = t->info.node;
+    struct ulid node = sess->info.node;
 
-    bump_index(s, &t->resource);
-    free_session(s, t);
-    touch_node(s, &node);
+    bump_index(kc, &sess->resource);
+    free_session(kc, sess);
+    touch_node(kc, &node);
 }
 
-static void apply_session(struct key_cache *s, const struct told_session *update)
+static void apply_session(struct key_cache *kc, const struct told_session *update)
 {
-    struct key_cache_session *t = find_session(s, &update->id);
+    struct key_cache_session *sess = find_session(kc, &update->id);
 
     if (update->gone) {
-        if (t)
-            remove_session(s, t);
+        if (sess)
+            remove_session(kc, sess);
         return;
     }
-    if (t) { /* a session is immutable, except for the host responsible for it */
-        t->seen_round = s->round;
-        if (!ulid_equal(&t->info.node, &update->node)) {
-            touch_node(s, &t->info.node);
-            t->info.node = update->node;
-            bump_index(s, &t->resource);
-            touch_node(s, &update->node);
+    if (sess) { /* a session is immutable, except for the host responsible for it */
+        sess->seen_round = kc->round;
+        if (!ulid_equal(&sess->info.node, &update->node)) {
+            touch_node(kc, &sess->info.node);
+            sess->info.node = update->node;
+            bump_index(kc, &sess->resource);
+            touch_node(kc, &update->node);
         }
         return;
     }
-    t = mem_alloc(sizeof(*t));
-    t->info = *update;
-    t->info.session.name = arena_bytes(&t->mem, update->session.name);
-    t->info.session.opened = hlc_index(update->session.opened);
-    directory_advance_index(s->directory, t->info.session.opened);
-    t->seen_round = s->round;
-    TREE_INSERT(key_cache_sessions, &s->sessions, t);
-    bump_index(s, &t->resource);
-    touch_node(s, &update->node);
+    sess = mem_alloc(sizeof(*sess));
+    sess->info = *update;
+    sess->info.session.name = arena_bytes(&sess->mem, update->session.name);
+    sess->info.session.opened = hlc_index(update->session.opened);
+    directory_advance_index(kc->directory, sess->info.session.opened);
+    sess->seen_round = kc->round;
+    TREE_INSERT(key_cache_sessions, &kc->sessions, sess);
+    bump_index(kc, &sess->resource);
+    touch_node(kc, &update->node);
 }
 
 /* ---- applying effects ---- */
 
-static void drop_unreported(struct key_cache *s)
+static void drop_unreported(struct key_cache *kc)
 {
     struct key_cache_key *k, *next_key;
-    struct key_cache_session *t, *next_session;
+    struct key_cache_session *sess, *next_session;
 
-    TREE_FOREACH_SAFE(k, key_cache_keys, &s->keys, next_key)
+    TREE_FOREACH_SAFE(k, key_cache_keys, &kc->keys, next_key)
     {
-        if (k->seen_round != s->round)
-            remove_key(s, k);
+        if (k->seen_round != kc->round)
+            remove_key(kc, k);
     }
-    TREE_FOREACH_SAFE(t, key_cache_sessions, &s->sessions, next_session)
+    TREE_FOREACH_SAFE(sess, key_cache_sessions, &kc->sessions, next_session)
     {
-        if (t->seen_round != s->round)
-            remove_session(s, t);
+        if (sess->seen_round != kc->round)
+            remove_session(kc, sess);
     }
 }
 
-void key_cache_apply(struct key_cache *s, const struct effect_keys *e)
+void key_cache_apply(struct key_cache *kc, const struct effect_keys *e)
 {
     /* `anew` starts a full snapshot, and `whole` completes it. */
     if (e->anew)
-        s->round++;
+        kc->round++;
     for (uint32_t i = 0; i < e->keys_n; i++)
-        apply_key(s, &e->keys[i]);
+        apply_key(kc, &e->keys[i]);
     for (uint32_t i = 0; i < e->sessions_n; i++)
-        apply_session(s, &e->sessions[i]);
+        apply_session(kc, &e->sessions[i]);
     if (e->whole) {
-        drop_unreported(s);
-        s->ready = true;
+        drop_unreported(kc);
+        kc->ready = true;
     }
-    evict_absent_keys(s);
-    s->number = e->number;
-    wake_watchers(s, &s->progress);
+    evict_absent_keys(kc);
+    kc->applied_seq = e->number;
+    wake_watchers(kc, &kc->progress);
 }
 
 /* ---- reading ---- */
@@ -437,55 +437,55 @@ static const struct key_info *info_of(const struct key_cache_key *k, struct byte
     return k && bytes_starts(k->name, prefix) ? &k->info : NULL;
 }
 
-const struct key_info *key_cache_find(const struct key_cache *s, struct bytes name)
+const struct key_info *key_cache_find(const struct key_cache *kc, struct bytes name)
 {
-    const struct key_cache_key *k = find_key(s, name);
+    const struct key_cache_key *k = find_key(kc, name);
 
     return k && k->exists ? &k->info : NULL;
 }
 
-const struct key_info *key_cache_first(const struct key_cache *s, struct bytes prefix)
+const struct key_info *key_cache_first(const struct key_cache *kc, struct bytes prefix)
 {
     struct key_cache_key key = {.name = prefix};
 
-    return info_of(TREE_FROM(key_cache_keys, (struct key_cache_keys *)(uintptr_t)&s->keys, &key),
+    return info_of(TREE_FROM(key_cache_keys, (struct key_cache_keys *)(uintptr_t)&kc->keys, &key),
                    prefix);
 }
 
-const struct key_info *key_cache_next(const struct key_cache *s, const struct key_info *k,
+const struct key_info *key_cache_next(const struct key_cache *kc, const struct key_info *k,
                                       struct bytes prefix)
 {
-    return info_of(TREE_NEXT(key_cache_keys, /* tree= */ NULL, find_key(s, k->key)), prefix);
+    return info_of(TREE_NEXT(key_cache_keys, /* tree= */ NULL, find_key(kc, k->key)), prefix);
 }
 
-const struct told_session *key_cache_session(const struct key_cache *s, const struct ulid *id)
+const struct told_session *key_cache_find_session(const struct key_cache *kc, const struct ulid *id)
 {
-    const struct key_cache_session *t = find_session(s, id);
+    const struct key_cache_session *sess = find_session(kc, id);
 
-    return t ? &t->info : NULL;
+    return sess ? &sess->info : NULL;
 }
 
-const struct told_session *key_cache_first_session(const struct key_cache *s)
+const struct told_session *key_cache_first_session(const struct key_cache *kc)
 {
-    const struct key_cache_session *t =
-        TREE_FIRST(key_cache_sessions, (struct key_cache_sessions *)(uintptr_t)&s->sessions);
+    const struct key_cache_session *sess =
+        TREE_FIRST(key_cache_sessions, (struct key_cache_sessions *)(uintptr_t)&kc->sessions);
 
-    return t ? &t->info : NULL;
+    return sess ? &sess->info : NULL;
 }
 
-const struct told_session *key_cache_next_session(const struct key_cache *s,
-                                                  const struct told_session *t)
+const struct told_session *key_cache_next_session(const struct key_cache *kc,
+                                                  const struct told_session *sess)
 {
     const struct key_cache_session *next =
-        TREE_NEXT(key_cache_sessions, /* tree= */ NULL, find_session(s, &t->id));
+        TREE_NEXT(key_cache_sessions, /* tree= */ NULL, find_session(kc, &sess->id));
 
     return next ? &next->info : NULL;
 }
 
 /* An unknown session can only be watched through the list of all sessions. */
-struct resource *key_cache_session_resource(struct key_cache *s, const struct ulid *id)
+struct resource *key_cache_session_resource(struct key_cache *kc, const struct ulid *id)
 {
-    struct key_cache_session *t = find_session(s, id);
+    struct key_cache_session *sess = find_session(kc, id);
 
-    return t ? &t->resource : &s->all_sessions;
+    return sess ? &sess->resource : &kc->all_sessions;
 }

@@ -59,44 +59,46 @@ struct key_cache {
     struct key_cache_sessions sessions;
     struct key_cache_views views;
     struct key_cache_gone gone;
-    struct key_cache_used used; /* views, least recently queried first */
+    struct key_cache_used lru; /* views, least recently queried first */
     uint32_t gone_n, views_n;
     uint64_t floor; /* the index of unknown keys */
     uint64_t round;
-    uint64_t number;          /* sequence number of the last applied effect */
+    uint64_t applied_seq;     /* sequence number of the last applied effect */
     bool ready;               /* the first full report has arrived */
     struct resource progress; /* woken after each effect */
     struct resource all_sessions;
 };
 
-void key_cache_init(struct key_cache *s, struct directory *directory);
-void key_cache_deinit(struct key_cache *s); /* no watchers may remain */
+void key_cache_init(struct key_cache *kc, struct directory *directory);
+void key_cache_deinit(struct key_cache *kc); /* no watchers may remain */
 
-void key_cache_apply(struct key_cache *s, const struct effect_keys *e);
+void key_cache_apply(struct key_cache *kc, const struct effect_keys *e);
 
 /* Converts the HLC timestamps in a key from the peer to the indexes that clients see. */
 struct key_info key_cache_client_info(const struct key_info *reported);
 
 /* Returns NULL if there is no such key. */
-const struct key_info *key_cache_find(const struct key_cache *s, struct bytes name);
+const struct key_info *key_cache_find(const struct key_cache *kc, struct bytes name);
 /* Iterates over the keys with `prefix` in name order. Returns NULL at the end. */
-const struct key_info *key_cache_first(const struct key_cache *s, struct bytes prefix);
-const struct key_info *key_cache_next(const struct key_cache *s, const struct key_info *k,
+const struct key_info *key_cache_first(const struct key_cache *kc, struct bytes prefix);
+const struct key_info *key_cache_next(const struct key_cache *kc, const struct key_info *k,
                                       struct bytes prefix);
 /* Truncates `name` after the first separator that follows the prefix, as in a key listing. */
-struct bytes key_cache_fold(struct bytes name, struct bytes prefix, struct bytes separator);
+struct bytes key_cache_truncate_name(struct bytes name, struct bytes prefix,
+                                     struct bytes separator);
 
 /* Returns NULL if there is no such session. */
-const struct told_session *key_cache_session(const struct key_cache *s, const struct ulid *id);
-const struct told_session *key_cache_first_session(const struct key_cache *s);
-const struct told_session *key_cache_next_session(const struct key_cache *s,
-                                                  const struct told_session *t);
+const struct told_session *key_cache_find_session(const struct key_cache *kc,
+                                                  const struct ulid *id);
+const struct told_session *key_cache_first_session(const struct key_cache *kc);
+const struct told_session *key_cache_next_session(const struct key_cache *kc,
+                                                  const struct told_session *sess);
 
 /* A resource is valid until the next call of these functions or of key_cache_apply(), or for as long as it has
  * watchers. */
-struct resource *key_cache_key_resource(struct key_cache *s, struct bytes name);
-struct resource *key_cache_view_resource(struct key_cache *s, enum key_cache_kind kind,
+struct resource *key_cache_key_resource(struct key_cache *kc, struct bytes name);
+struct resource *key_cache_view_resource(struct key_cache *kc, enum key_cache_kind kind,
                                          struct bytes prefix, struct bytes separator);
-struct resource *key_cache_session_resource(struct key_cache *s, const struct ulid *id);
+struct resource *key_cache_session_resource(struct key_cache *kc, const struct ulid *id);
 
 #endif

@@ -87,11 +87,11 @@ static void build_authorization_url(struct flow *f, struct buf *url)
         buf_printf(&scope, " %s", json_is_string(one) ? json_string_value(one) : "");
     crypto_hash_sha256(hash, f->verifier.data, f->verifier.len);
     base64_print(&challenge, bytes_of(hash, sizeof(hash)), BASE64_URL);
-    buf_str(url, oidc_text(f->metadata, "authorization_endpoint"));
+    buf_str(url, oidc_get_string(f->metadata, "authorization_endpoint"));
     if (!strchr(buf_cstr(url), '?'))
         buf_byte(url, '?');
     oidc_add_field(url, "response_type", "code");
-    oidc_add_field(url, "client_id", oidc_text(f->issuer, "client"));
+    oidc_add_field(url, "client_id", oidc_get_string(f->issuer, "client"));
     oidc_add_field(url, "redirect_uri", buf_cstr(&f->redirect_uri));
     oidc_add_field(url, "scope", buf_cstr(&scope));
     oidc_add_field(url, "state", buf_cstr(&f->state));
@@ -165,13 +165,13 @@ static bool await_code(struct flow *f, int timeout_ms)
     return f->code.len > 0;
 }
 
-static json_t *login_body(struct flow *f)
+static json_t *build_login_body(struct flow *f)
 {
-    const char *name = oidc_text(f->issuer, "name");
+    const char *name = oidc_get_string(f->issuer, "name");
     struct oidc_grant grant = {.code = buf_cstr(&f->code),
                                .verifier = buf_cstr(&f->verifier),
                                .redirect_uri = buf_cstr(&f->redirect_uri),
-                               .client = oidc_text(f->issuer, "client")};
+                               .client = oidc_get_string(f->issuer, "client")};
     struct buf token = {0}, why = {0};
     json_t *body = NULL;
 
@@ -192,10 +192,10 @@ json_t *browser_login_run(const json_t *issuer, void (*open_url)(const char *url
                           struct buf *why)
 {
     struct flow f = {.issuer = issuer,
-                     .metadata = oidc_discover(oidc_text(issuer, "url"), why),
+                     .metadata = oidc_discover(oidc_get_string(issuer, "url"), why),
                      .listener = -1,
                      .why = why};
-    bool has_endpoint = *oidc_text(f.metadata, "authorization_endpoint");
+    bool has_endpoint = *oidc_get_string(f.metadata, "authorization_endpoint");
     struct buf url = {0};
     json_t *body = NULL;
 
@@ -207,7 +207,7 @@ json_t *browser_login_run(const json_t *issuer, void (*open_url)(const char *url
         build_authorization_url(&f, &url);
         open_url(buf_cstr(&url));
         if (await_code(&f, timeout_ms))
-            body = login_body(&f);
+            body = build_login_body(&f);
     }
     if (f.listener >= 0)
         close(f.listener);

@@ -21,7 +21,7 @@ void oidc_add_field(struct buf *out, const char *name, const char *value)
     oidc_encode(out, value);
 }
 
-const char *oidc_text(const json_t *object, const char *name)
+const char *oidc_get_string(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));
 
@@ -82,10 +82,10 @@ static long send_request(const struct oidc_request *r, struct buf *body, struct 
 /* Extracts the message from an error in Kith's or OAuth's format. */
 static const char *error_message(const json_t *response)
 {
-    const char *kith_text = oidc_text(json_object_get(response, "error"), "text");
-    const char *description = oidc_text(response, "error_description");
+    const char *kith_text = oidc_get_string(json_object_get(response, "error"), "text");
+    const char *description = oidc_get_string(response, "error_description");
 
-    return *kith_text ? kith_text : *description ? description : oidc_text(response, "error");
+    return *kith_text ? kith_text : *description ? description : oidc_get_string(response, "error");
 }
 
 json_t *oidc_fetch(const struct oidc_request *request, struct buf *why)

@@ -32,6 +32,6 @@ void oidc_add_field(struct buf *out, const char *name, const char *value);
 void oidc_encode(struct buf *out, const char *value);
 
 /* Returns a string member of a JSON object, or "" if there is none. */
-const char *oidc_text(const json_t *object, const char *name);
+const char *oidc_get_string(const json_t *object, const char *name);
 
 #endif

@@ -11,7 +11,7 @@ static bool check_endpoints(const json_t *metadata, const char *issuer, struct b
     static const char *const names[] = {"authorization_endpoint", "token_endpoint", "jwks_uri"};
 
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        const char *url = oidc_text(metadata, names[i]);
+        const char *url = oidc_get_string(metadata, names[i]);
 
         if (!*url || bytes_starts(bytes_str(url), bytes_str("https://")) ||
             (oidc_is_loopback(issuer) && oidc_is_loopback(url)))
@@ -35,10 +35,10 @@ json_t *oidc_discover(const char *issuer, struct buf *why)
     buf_deinit(&url);
     if (!metadata)
         return NULL;
-    if (strcmp(oidc_text(metadata, "issuer"), issuer) != 0)
+    if (strcmp(oidc_get_string(metadata, "issuer"), issuer) != 0)
         buf_printf(why,
                    "the issuer at %s identifies itself as '%s': its url must match that exactly",
-                   issuer, oidc_text(metadata, "issuer"));
+                   issuer, oidc_get_string(metadata, "issuer"));
     else if (check_endpoints(metadata, issuer, why))
         return metadata;
     json_decref(metadata);
@@ -47,7 +47,7 @@ json_t *oidc_discover(const char *issuer, struct buf *why)
 
 /* ---- keys ---- */
 
-static json_t *public_parts(const json_t *set)
+static json_t *extract_public_keys(const json_t *set)
 {
     static const char *const names[] = {"kty", "kid", "use", "alg", "crv", "n", "e", "x", "y"};
     json_t *keys = json_array(), *key;
@@ -59,7 +59,7 @@ static json_t *public_parts(const json_t *set)
 
         for (size_t k = 0; k < sizeof(names) / sizeof(names[0]); k++)
             (void)json_object_set(part, names[k], json_object_get(key, names[k]));
-        if (*oidc_text(part, "n") || *oidc_text(part, "x"))
+        if (*oidc_get_string(part, "n") || *oidc_get_string(part, "x"))
             json_array_append(keys, part);
         json_decref(part);
     }
@@ -68,7 +68,7 @@ static json_t *public_parts(const json_t *set)
 
 bool oidc_public_keys(struct buf *out, const json_t *set, struct buf *why)
 {
-    json_t *kept = json_pack("{s:o}", "keys", public_parts(set));
+    json_t *kept = json_pack("{s:o}", "keys", extract_public_keys(set));
     char *text =
         json_array_size(json_object_get(kept, "keys")) ? json_dumps(kept, JSON_COMPACT) : NULL;
     bool usable = text && strlen(text) <= LOGIN_ROW_KEYS_MAX;
@@ -86,7 +86,7 @@ bool oidc_public_keys(struct buf *out, const json_t *set, struct buf *why)
 
 bool oidc_fetch_keys(struct buf *out, const json_t *metadata, long *ret_max_age_s, struct buf *why)
 {
-    json_t *set = oidc_fetch(&(struct oidc_request){.url = oidc_text(metadata, "jwks_uri"),
+    json_t *set = oidc_fetch(&(struct oidc_request){.url = oidc_get_string(metadata, "jwks_uri"),
                                                     .ret_max_age_s = ret_max_age_s},
                              why);
     bool usable = set && oidc_public_keys(out, set, why);
@@ -120,7 +120,7 @@ static void wipe_and_free(struct buf *secret)
 bool oidc_redeem(struct buf *out, const json_t *metadata, const struct oidc_grant *grant,
                  struct buf *why)
 {
-    struct oidc_request request = {.url = oidc_text(metadata, "token_endpoint")};
+    struct oidc_request request = {.url = oidc_get_string(metadata, "token_endpoint")};
     struct buf form = {0}, user = {0}, password = {0};
 
     oidc_add_field(&form, "grant_type", "authorization_code");
@@ -140,9 +140,9 @@ bool oidc_redeem(struct buf *out, const json_t *metadata, const struct oidc_gran
     }
     request.body = buf_cstr(&form);
     json_t *response = oidc_fetch(&request, why);
-    bool found = *oidc_text(response, "id_token") != '\0';
+    bool found = *oidc_get_string(response, "id_token") != '\0';
 
-    buf_str(out, oidc_text(response, "id_token"));
+    buf_str(out, oidc_get_string(response, "id_token"));
     if (response && !found)
         buf_str(
             why,

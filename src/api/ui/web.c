@@ -86,17 +86,18 @@ static void write_session(struct exchange *x, struct bytes key)
 
     x->response.headers = no_store_headers;
     json_open(out, '{');
-    json_bool_of(out, "needed", x->hub->token.len > 0);
-    json_bool_of(out, "signed_in", trusted);
-    json_bool_of(out, "reads", trusted || x->is_local);
-    json_bool_of(out, "possible", x->is_local || x->secure);
-    json_string_of(out, "name", x->hub->name);
-    json_string_of(out, "version", x->hub->version);
-    json_bool_of(out, "by_roles",
-                 x->identity == EXCHANGE_HOLDER ||
-                     (x->identity == EXCHANGE_GUEST && x->is_local && x->hub->rolebook.anonymous));
+    json_put_bool(out, "needed", x->hub->token.len > 0);
+    json_put_bool(out, "signed_in", trusted);
+    json_put_bool(out, "reads", trusted || x->is_local);
+    json_put_bool(out, "possible", x->is_local || x->secure);
+    json_put_string(out, "name", x->hub->name);
+    json_put_string(out, "version", x->hub->version);
+    json_put_bool(
+        out, "by_roles",
+        x->identity == EXCHANGE_API_TOKEN ||
+            (x->identity == EXCHANGE_GUEST && x->is_local && x->hub->rolebook.has_anonymous));
     if (key.len)
-        json_text_of(out, "key", key);
+        json_put_text(out, "key", key);
     json_close(out, '}');
 }
 
@@ -110,7 +111,7 @@ static void set_cookie(struct exchange *x, const char *value, kith_time lasts_us
     char name[SESSION_NAME_SIZE];
     struct buf cookie = {0};
 
-    session_name(name, &x->hub->self);
+    session_format_name(name, &x->hub->self);
     buf_printf(&cookie, "%s=%s; Path=/; Max-Age=%lld; HttpOnly; SameSite=Strict%s", name, value,
                (long long)(lasts_us / KITH_SEC), x->secure ? "; Secure" : "");
     x->response.cookie = arena_str(&x->mem, buf_bytes(&cookie));
@@ -137,20 +138,21 @@ static void sign_in(struct exchange *x)
         return;
     enum bearer_problem problem = http_auth_sign_in(x, token_of(x));
 
-    if (problem && (x->hub->token.len || !x->alien_token)) {
+    if (problem && (x->hub->token.len || !x->non_kith_token)) {
         http_auth_refuse_token(x, problem);
-        if (x->alien_token)
+        if (x->non_kith_token)
             response_error(x, 403, "not_allowed",
                            "this is neither a token of this cluster nor the token of this host, "
                            "which is in " TOKEN_FILE " in the data directory of kithd");
         return;
     }
-    if (x->identity == EXCHANGE_HOLDER)
-        session_holder_value(&value, &x->holder, x->hub->token, clock_wall_us() + SESSION_US);
+    if (x->identity == EXCHANGE_API_TOKEN)
+        session_write_api_cookie(&value, &x->token_hash, x->hub->token,
+                                 clock_wall_us() + SESSION_US);
     else
-        session_value(&value, x->hub->token, clock_wall_us() + SESSION_US);
+        session_write_cookie(&value, x->hub->token, clock_wall_us() + SESSION_US);
     x->session = arena_bytes(&x->mem, buf_bytes(&value));
-    session_key(&key, x->session, x->hub->token);
+    session_write_key(&key, x->session, x->hub->token);
     write_session(x, buf_bytes(&key));
     set_cookie(x, buf_cstr(&value), SESSION_US);
     buf_deinit(&key);

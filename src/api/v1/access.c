@@ -27,7 +27,7 @@ void native_can(struct exchange *x)
 
 static void list_by_name(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    json_t *items = native_items(x, kind, payload);
+    json_t *items = native_decode_items(x, kind, payload);
 
     if (items)
         native_respond_list(
@@ -49,7 +49,7 @@ void native_put_roles(struct exchange *x)
 {
     struct put_roles request = {.force = target_flag(&x->target, "force")};
 
-    if (native_file(x, read_roles, &request, sizeof(request)))
+    if (native_parse_file(x, read_roles, &request, sizeof(request)))
         native_request(x, WIRE_PUT_ROLES, &request, native_one);
 }
 
@@ -64,7 +64,7 @@ void native_tokens(struct exchange *x)
 static void on_token_created(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     static const struct response_header no_store[] = {{"Cache-Control", "no-store"}, {NULL, NULL}};
-    json_t *items = native_items(x, kind, payload), *token = json_array_get(items, 0);
+    json_t *items = native_decode_items(x, kind, payload), *token = json_array_get(items, 0);
     struct token_list response;
     struct wire_error err;
     struct buf text = {0};
@@ -97,9 +97,10 @@ static bool read_token(struct exchange *x, json_t *body, struct put_token *ret)
     int64_t lifetime_us = ROLEBOOK_TOKEN_MS * KITH_MS;
     struct token_row row = {0};
 
-    if (expires && (!json_is_string(expires) ||
-                    units_duration_us(bytes_str(json_string_value(expires)), &lifetime_us) != 0 ||
-                    (lifetime_us && lifetime_us < KITH_MS))) {
+    if (expires &&
+        (!json_is_string(expires) ||
+         units_parse_duration_us(bytes_str(json_string_value(expires)), &lifetime_us) != 0 ||
+         (lifetime_us && lifetime_us < KITH_MS))) {
         response_error(x, 400, "bad_request",
                        "expires: expected a duration such as \"30d\", or \"0\" for never");
         return false;
@@ -119,7 +120,7 @@ static bool read_token(struct exchange *x, json_t *body, struct put_token *ret)
 
 void native_create_token(struct exchange *x)
 {
-    json_t *body = native_body(x);
+    json_t *body = native_parse_body(x);
     struct put_token request;
 
     if (body && read_token(x, body, &request))
@@ -175,7 +176,7 @@ void native_login_methods(struct exchange *x)
 
 static void show_authorization_endpoint(struct exchange *x, const json_t *metadata)
 {
-    const char *url = oidc_text(metadata, "authorization_endpoint");
+    const char *url = oidc_get_string(metadata, "authorization_endpoint");
 
     if (*url)
         native_respond(x, 200, json_pack("{ss}", "authorization_endpoint", url));
@@ -191,7 +192,7 @@ void native_login_endpoint(struct exchange *x)
 
 void native_login(struct exchange *x)
 {
-    json_t *body = login_resume(x) ? NULL : native_body(x);
+    json_t *body = login_resume(x) ? NULL : native_parse_body(x);
     const char *issuer = "", *id_token;
     struct oidc_grant grant = {0};
 

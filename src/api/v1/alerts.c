@@ -21,7 +21,7 @@ static struct bytes copy_string_member(struct exchange *x, const json_t *body, c
 /* Optional body: {"by": ...} */
 void native_ack_alert(struct exchange *x)
 {
-    json_t *body = native_body(x);
+    json_t *body = native_parse_body(x);
     struct mark_alert request = {.ack = x->match.args[0]};
 
     if (!body)
@@ -34,7 +34,7 @@ void native_ack_alert(struct exchange *x)
 /* Body: {"what": ..., "for": "2h", "why": ..., "by": ...} */
 void native_silence(struct exchange *x)
 {
-    json_t *body = native_body(x);
+    json_t *body = native_parse_body(x);
     struct mark_alert request = {0};
     int64_t for_us = 0;
 
@@ -45,8 +45,8 @@ void native_silence(struct exchange *x)
 
     if (!what || !*what) {
         response_error(x, 400, "bad_request", "what: expected a rule, a subject, or RULE/SUBJECT");
-    } else if (duration && (units_duration_us(bytes_str(duration), &for_us) || for_us < KITH_SEC ||
-                            for_us / KITH_MS > UINT32_MAX)) {
+    } else if (duration && (units_parse_duration_us(bytes_str(duration), &for_us) ||
+                            for_us < KITH_SEC || for_us / KITH_MS > UINT32_MAX)) {
         response_error(x, 400, "bad_request", "for: expected a duration such as 30m, 2h or 7d");
     } else {
         request.silence = arena_bytes(&x->mem, bytes_str(what));
@@ -85,7 +85,7 @@ void native_put_alert_rules(struct exchange *x)
 {
     struct put_alert_rules request = {0};
 
-    if (native_file(x, read_rules, &request.rules, sizeof(request.rules)))
+    if (native_parse_file(x, read_rules, &request.rules, sizeof(request.rules)))
         native_request(x, WIRE_PUT_ALERT_RULES, &request, native_one);
 }
 
@@ -93,7 +93,7 @@ void native_check_alert_rules(struct exchange *x)
 {
     struct alert_rules rules = {0};
 
-    if (native_file(x, read_rules, &rules, sizeof(rules)))
+    if (native_parse_file(x, read_rules, &rules, sizeof(rules)))
         native_respond(x, 200,
                        json_pack("{s:I, s:I}", "rules", (json_int_t)rules.rules_n, "receivers",
                                  (json_int_t)rules.receivers_n));
@@ -126,7 +126,7 @@ void native_put_heal_flows(struct exchange *x)
 {
     struct put_heal_flows request = {0};
 
-    if (native_file(x, read_flows, &request.flows, sizeof(request.flows)))
+    if (native_parse_file(x, read_flows, &request.flows, sizeof(request.flows)))
         native_request(x, WIRE_PUT_HEAL_FLOWS, &request, native_one);
 }
 
@@ -134,6 +134,6 @@ void native_check_heal_flows(struct exchange *x)
 {
     struct heal_flows flows = {0};
 
-    if (native_file(x, read_flows, &flows, sizeof(flows)))
+    if (native_parse_file(x, read_flows, &flows, sizeof(flows)))
         native_respond(x, 200, json_pack("{s:I}", "flows", (json_int_t)flows.flows_n));
 }

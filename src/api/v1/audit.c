@@ -26,7 +26,7 @@ void native_audit(struct exchange *x)
 {
     struct get_audit request = {0};
 
-    if (native_read(x, &get_audit_struct, &request))
+    if (native_read_fields(x, &get_audit_struct, &request))
         native_request(x, WIRE_GET_AUDIT, &request, show_page);
 }
 
@@ -51,7 +51,7 @@ void native_audit_heads(struct exchange *x)
 {
     struct get_audit_heads request = {0};
 
-    if (native_read(x, &get_audit_heads_struct, &request))
+    if (native_read_fields(x, &get_audit_heads_struct, &request))
         native_request(x, WIRE_GET_AUDIT_HEADS, &request, show_heads);
 }
 
@@ -59,7 +59,7 @@ static void put_settings(struct exchange *x, bool on)
 {
     struct put_audit_settings request = {0};
 
-    if (!native_read(x, &put_audit_settings_struct, &request))
+    if (!native_read_fields(x, &put_audit_settings_struct, &request))
         return;
     request.on = on;
     native_request(x, WIRE_PUT_AUDIT_SETTINGS, &request, native_one);

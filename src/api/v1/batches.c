@@ -23,10 +23,10 @@ void native_batch(struct exchange *x)
 {
     struct batch_file file = {0};
 
-    if (!native_file(x, batch_file_read, &file, sizeof(file)))
+    if (!native_parse_file(x, batch_file_read, &file, sizeof(file)))
         return;
     const char *why = check_local_files(&file);
-    json_t *query = native_query(x);
+    json_t *query = native_parse_query(x);
 
     if (why)
         response_error(x, 400, "bad_request", "%s", why);
@@ -39,7 +39,7 @@ void native_undo_command(struct exchange *x)
 {
     struct change request = {0};
 
-    if (!native_read(x, &change_struct, &request))
+    if (!native_read_fields(x, &change_struct, &request))
         return;
     request.kind = COMMAND_KIND_UNDO;
     if (ulid_parse(&request.command, x->match.args[0]))
@@ -51,7 +51,7 @@ void native_undo_command(struct exchange *x)
 /* Responds with the whole list in the peer's order. These lists have no ids to paginate by. */
 static void show_unpaged_list(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    json_t *items = native_items(x, kind, payload);
+    json_t *items = native_decode_items(x, kind, payload);
 
     if (items)
         native_respond(x, 200, items);

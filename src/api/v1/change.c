@@ -13,7 +13,7 @@
 /* Sends the command. Rejects a scale command without a count, which would be read as 0 and stop every instance. */
 static void send_change(struct exchange *x, const struct change *request)
 {
-    json_t *body = native_body(x);
+    json_t *body = native_parse_body(x);
     const json_t *count = json_object_get(body, "count");
 
     if (request->kind == COMMAND_KIND_SCALE && (!count || json_is_null(count)) &&
@@ -28,7 +28,7 @@ void native_submit(struct exchange *x)
 {
     struct change request = {0};
 
-    if (native_read(x, &change_struct, &request))
+    if (native_read_fields(x, &change_struct, &request))
         send_change(x, &request);
 }
 
@@ -37,7 +37,7 @@ static void change_service(struct exchange *x, enum command_kind kind)
 {
     struct change request = {0};
 
-    if (!native_read(x, &change_struct, &request))
+    if (!native_read_fields(x, &change_struct, &request))
         return;
     request.kind = kind;
     request.service = x->match.args_n ? x->match.args[0] : (struct bytes){0};
@@ -100,7 +100,7 @@ void native_undo(struct exchange *x)
     struct bytes id = x->match.args[0];
     char digits[17], end;
 
-    if (!native_read(x, &change_struct, &request))
+    if (!native_read_fields(x, &change_struct, &request))
         return;
     snprintf(digits, sizeof(digits), BYTES_FMT, BYTES_ARG(id));
     request.kind = COMMAND_KIND_UNDO;
@@ -121,7 +121,7 @@ static void change_host(struct exchange *x, enum command_kind kind)
 {
     struct change request = {0};
 
-    if (!native_read(x, &change_struct, &request))
+    if (!native_read_fields(x, &change_struct, &request))
         return;
     request.kind = kind;
     request.node = x->match.args[0];
@@ -142,7 +142,7 @@ void native_rebalance(struct exchange *x)
 {
     struct change request = {0};
 
-    if (!native_read(x, &change_struct, &request))
+    if (!native_read_fields(x, &change_struct, &request))
         return;
     request.kind = COMMAND_KIND_REBALANCE;
     native_request(x, WIRE_CHANGE, &request, native_accepted);
@@ -153,7 +153,7 @@ void native_drop_data(struct exchange *x)
 {
     struct change request = {0};
 
-    if (!native_read(x, &change_struct, &request))
+    if (!native_read_fields(x, &change_struct, &request))
         return;
     request.kind = COMMAND_KIND_DROP_DATA;
     request.service = x->match.args[0];
@@ -171,7 +171,7 @@ static void run_checks(struct exchange *x, exchange_reply_fn *on_response)
 {
     struct check_now request = {0};
 
-    if (!native_read(x, &check_now_struct, &request))
+    if (!native_read_fields(x, &check_now_struct, &request))
         return;
     request.what = x->match.args[0];
     x->timeout_us = NATIVE_TIMEOUT_MAX_US;
@@ -181,7 +181,7 @@ static void run_checks(struct exchange *x, exchange_reply_fn *on_response)
 /* The path may name a service in place of its only instance. */
 static void show_single_check(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    json_t *items = native_items(x, kind, payload);
+    json_t *items = native_decode_items(x, kind, payload);
 
     if (items && json_array_size(items) == 1)
         native_respond(x, 200, json_incref(json_array_get(items, 0)));
@@ -228,10 +228,10 @@ static int read_services(void *ret, struct bytes text, struct arena *mem,
     return service_file_read(ret, text, mem, errors);
 }
 
-/* Parses the body as a service file. If this returns false, the handler must return; see native_file(). */
+/* Parses the body as a service file. If this returns false, the handler must return; see native_parse_file(). */
 static bool read_file(struct exchange *x, struct service_file *ret)
 {
-    bool read = native_file(x, read_services, ret, sizeof(*ret));
+    bool read = native_parse_file(x, read_services, ret, sizeof(*ret));
     const char *why = read ? native_check_paths(ret) : NULL;
 
     if (why)
@@ -268,7 +268,7 @@ void native_apply(struct exchange *x)
 {
     struct apply request = {0};
     struct service_file file = {0};
-    json_t *query = native_query(x);
+    json_t *query = native_parse_query(x);
 
     if (read_file(x, &file) && native_read_object(x, &apply_struct, &request, query)) {
         request.specs = file.specs;
@@ -281,7 +281,8 @@ void native_apply(struct exchange *x)
 /* ---- endpoints that Kith did not start ---- */
 
 /* Validates and encodes each registration. Responds with an error and returns false if one is invalid. */
-static bool read_many(struct exchange *x, const json_t *list, struct register_endpoints *ret)
+static bool read_registrations(struct exchange *x, const json_t *list,
+                               struct register_endpoints *ret)
 {
     struct bytes *encoded = arena_array(&x->mem, json_array_size(list), sizeof(*encoded));
     struct wire_error err;
@@ -312,19 +313,19 @@ static bool read_many(struct exchange *x, const json_t *list, struct register_en
 static void register_many(struct exchange *x, const json_t *list)
 {
     struct register_endpoints request = {0};
-    json_t *query = native_query(x);
+    json_t *query = native_parse_query(x);
 
     if (json_array_size(list) == 0)
         response_error(x, 400, "bad_request", "there is nothing to register");
     else if (native_read_object(x, &register_endpoints_struct, &request, query) &&
-             read_many(x, list, &request))
+             read_registrations(x, list, &request))
         native_request(x, WIRE_REGISTER_ENDPOINTS, &request, native_list);
     json_decref(query);
 }
 
 void native_register_any(struct exchange *x)
 {
-    json_t *body = native_body(x);
+    json_t *body = native_parse_body(x);
 
     if (json_is_array(body))
         register_many(x, body);
@@ -337,7 +338,7 @@ void native_register(struct exchange *x)
 {
     struct register_endpoint request = {0};
 
-    if (!native_read(x, &register_endpoint_struct, &request))
+    if (!native_read_fields(x, &register_endpoint_struct, &request))
         return;
     if (x->match.args_n)
         request.name = x->match.args[0];
@@ -367,7 +368,7 @@ void native_publish(struct exchange *x)
 {
     struct bytes body = buf_bytes(&x->body);
     struct publish request = {0};
-    json_t *query = native_query(x);
+    json_t *query = native_parse_query(x);
 
     if (native_read_object(x, &publish_struct, &request, query)) {
         request.topic = x->match.args[0];

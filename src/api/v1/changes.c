@@ -27,7 +27,7 @@ void native_changes(struct exchange *x)
     uint64_t position;
     unsigned n = 0, at = 0;
 
-    while (target_each(&x->target, "service", &at, &name)) {
+    while (target_next_value(&x->target, "service", &at, &name)) {
         if (n == STREAM_SERVICES_MAX) {
             response_error(x, 400, "bad_request",
                            "a stream can follow at most %u services: name none to follow all",
@@ -47,7 +47,7 @@ void native_changes(struct exchange *x)
         response_error(x, 400, "bad_request", "an event stream cannot follow anything else");
         return;
     }
-    x->stream = events ? http_stream_of_events(x->hub)
+    x->stream = events ? http_stream_new_events(x->hub)
                        : http_stream_new(x->hub, names, n, target_flag(&x->target, "members"));
     if (r == 0)
         http_stream_resume(x->stream, position);
@@ -66,7 +66,7 @@ static void on_subscribed(struct exchange *x, enum wire_kind kind, struct bytes 
         response_error(x, 500, "internal", "cannot parse the daemon's response");
         return;
     }
-    x->stream = http_stream_of_messages(x->hub, mailbox_new(x->hub->messages, &sent));
+    x->stream = http_stream_new_topics(x->hub, mailbox_new(x->hub->messages, &sent));
     x->state = EXCHANGE_STREAMING;
 }
 
@@ -77,7 +77,7 @@ void native_messages(struct exchange *x)
                                 .patterns = patterns};
     unsigned at = 0;
 
-    while (target_each(&x->target, "pattern", &at, &pattern)) {
+    while (target_next_value(&x->target, "pattern", &at, &pattern)) {
         if (request.patterns_n == SUBSCRIBE_PATTERNS_MAX_ITEMS) {
             response_error(x, 400, "bad_request", "a stream can have at most %u patterns",
                            SUBSCRIBE_PATTERNS_MAX_ITEMS);
@@ -89,7 +89,7 @@ void native_messages(struct exchange *x)
         response_error(x, 400, "bad_request",
                        "pattern: expected the topics to subscribe to, such as deploy.*.web");
     } else if (request.subscription == 0) {
-        x->response.retry = "5";
+        x->response.retry_after = "5";
         response_error(x, 429, "busy", "too many message streams: try again, or use another host");
     } else {
         native_request(x, WIRE_SUBSCRIBE, &request, on_subscribed);

@@ -132,7 +132,7 @@ static void build_deployment(void *data)
                                         .pull = job->request.pull};
 
     if (!compose_resolve(&job->services, &job->c, &job->project, options, &resolver) ||
-        !compose_deployment(&job->plan, &job->c, &job->project, &job->services, options))
+        !compose_build_request(&job->plan, &job->c, &job->project, &job->services, options))
         return;
     if (resolver.deployed)
         job->plan.deployment.origin = resolver.deployed->origin;
@@ -172,12 +172,12 @@ static void on_pushed(struct exchange *x, enum wire_kind kind, struct bytes payl
 
 static void add_note(json_t *notes, const char *line, struct arena *mem)
 {
-    struct bytes text = wire_text_make(mem, bytes_str(line), 3 * strlen(line));
+    struct bytes text = wire_text_sanitize(mem, bytes_str(line), 3 * strlen(line));
 
     json_array_append_new(notes, json_stringn((const char *)text.data, text.len));
 }
 
-static json_t *notes_of(struct compose_job *job)
+static json_t *collect_notes(struct compose_job *job)
 {
     char *rest = arena_str(&job->mem, buf_bytes(&job->c.warnings));
     json_t *notes = json_array();
@@ -193,7 +193,7 @@ static json_t *notes_of(struct compose_job *job)
 static void on_applied(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct compose_job *job = worker_data(x);
-    json_t *items = native_items(x, kind, payload);
+    json_t *items = native_decode_items(x, kind, payload);
 
     if (!items)
         return;
@@ -205,11 +205,11 @@ static void on_applied(struct exchange *x, enum wire_kind kind, struct bytes pay
 static void on_plan(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct compose_job *job = worker_data(x);
-    json_t *steps = native_items(x, kind, payload);
+    json_t *steps = native_decode_items(x, kind, payload);
 
     if (!steps)
         return;
-    job->response = json_pack("{s:o, s:o}", "plan", steps, "notes", notes_of(job));
+    job->response = json_pack("{s:o, s:o}", "plan", steps, "notes", collect_notes(job));
     job->apply = (struct apply){.id = job->apply.id,
                                 .ack = job->apply.ack,
                                 .specs = job->plan.specs,
@@ -224,7 +224,7 @@ static void on_plan(struct exchange *x, enum wire_kind kind, struct bytes payloa
 /* Rejects other parameters, so that an option such as dry_run is not silently ignored in the query. */
 static bool read_query(struct exchange *x, struct apply *ret)
 {
-    json_t *query = native_query(x);
+    json_t *query = native_parse_query(x);
     size_t known =
         (size_t)(json_object_get(query, "id") != NULL) + (json_object_get(query, "ack") != NULL);
     bool good = json_object_size(query) == known;
@@ -244,11 +244,11 @@ static void begin_deploy(struct exchange *x)
 {
     struct bytes stack = x->match.args[0];
 
-    if (!stack_name_ok(stack)) {
+    if (!stack_name_is_valid(stack)) {
         response_error(x, 400, "bad_request", STACK_NAME_RULE);
         return;
     }
-    if (!http_auth_require(x, ACCESS_RIGHT_RUN, authority_one(OBJECT_KIND_STACK, stack)))
+    if (!http_auth_require(x, ACCESS_RIGHT_RUN, authority_object(OBJECT_KIND_STACK, stack)))
         return;
     struct compose_job *job = create_job(x, /* is_deploy= */ true);
 

@@ -73,7 +73,7 @@ static const char *read_option(struct compose_request *r, const char *key, json_
 bool compose_request_read(struct compose_request *ret, struct exchange *x, bool is_deploy,
                           struct arena *mem)
 {
-    json_t *body = native_body(x), *value;
+    json_t *body = native_parse_body(x), *value;
     const char *key, *text = NULL, *expected = NULL;
 
     *ret = (struct compose_request){0};

@@ -24,38 +24,38 @@ static struct flag_context make_flag_context(struct bytes user, struct bytes ser
 }
 
 /* Returns 0 and stores a new reference in *ret, or returns an enum lookup_problem. */
-static int evaluate_in(const struct lookup_map *map, struct bytes flag, struct flag_context *who,
-                       json_t **ret)
+static int evaluate_in_map(const struct lookup_map *map, struct bytes flag,
+                           struct flag_context *ctx, json_t **ret)
 {
     struct lookup_name name = lookup_name(FLAG_SPACE, 1, (const char *)flag.data, flag.len);
     char text[FLAG_VALUE_TEXT_MAX + 1];
     struct flag_choice choice;
-    int problem = lookup_flag(map, &name, who, &choice, text, sizeof(text));
+    int problem = lookup_flag_evaluate(map, &name, ctx, &choice, text, sizeof(text));
 
     if (problem)
         return problem;
-    *ret = flag_fields_choice(flag, &choice, bytes_str(text));
+    *ret = flag_choice_to_json(flag, &choice, bytes_str(text));
     return *ret ? 0 : LOOKUP_TORN;
 }
 
-static int evaluate_flag(struct exchange *x, struct flag_context *who, json_t **ret)
+static int evaluate_flag(struct exchange *x, struct flag_context *ctx, json_t **ret)
 {
-    struct mapper_ref use;
-    int problem = mapper_enter(x->hub->lookup_file, /* hash= */ 0, &use);
+    struct mapper_ref ref;
+    int problem = mapper_enter(x->hub->lookup_file, /* hash= */ 0, &ref);
 
     if (problem)
         return problem;
-    problem = evaluate_in(use.map, x->match.args[0], who, ret);
-    mapper_leave(x->hub->lookup_file, &use);
+    problem = evaluate_in_map(ref.map, x->match.args[0], ctx, ret);
+    mapper_leave(x->hub->lookup_file, &ref);
     return problem;
 }
 
 void native_flag_value(struct exchange *x)
 {
-    struct flag_context who =
+    struct flag_context ctx =
         make_flag_context(target_get(&x->target, "user"), target_get(&x->target, "service"));
     json_t *value = NULL;
-    int problem = evaluate_flag(x, &who, &value);
+    int problem = evaluate_flag(x, &ctx, &value);
 
     if (problem == LOOKUP_NONE)
         response_error(x, 404, "not_found", "there is no flag " BYTES_FMT,
@@ -123,7 +123,7 @@ static bool read_context(struct exchange *x, struct flag_context *ret)
 
 /* Replaces the reason DEFAULT, which OFREP lacks, with UNKNOWN. STATIC would wrongly mean that the value is the same
  * for every context. */
-static json_t *for_ofrep(json_t *value)
+static json_t *convert_to_ofrep(json_t *value)
 {
     if (strcmp(json_string_value(json_object_get(value, "reason")), "DEFAULT") == 0)
         json_object_set_new(value, "reason", json_string("UNKNOWN"));
@@ -132,19 +132,19 @@ static json_t *for_ofrep(json_t *value)
 
 void native_ofrep_flag(struct exchange *x)
 {
-    struct flag_context who;
+    struct flag_context ctx;
     json_t *value = NULL;
 
-    if (!read_context(x, &who))
+    if (!read_context(x, &ctx))
         return;
-    int problem = evaluate_flag(x, &who, &value);
+    int problem = evaluate_flag(x, &ctx, &value);
 
     if (problem == LOOKUP_NONE)
         respond_ofrep_error(x, 404, "FLAG_NOT_FOUND", "there is no flag of this name");
     else if (problem)
         respond_ofrep_error(x, 500, /* code= */ NULL, UNREADABLE);
     else
-        native_respond(x, 200, for_ofrep(value));
+        native_respond(x, 200, convert_to_ofrep(value));
 }
 
 static int compare_names(const void *a, const void *b)
@@ -153,7 +153,7 @@ static int compare_names(const void *a, const void *b)
 }
 
 /* Sorts by name, so that the response and its ETag stay the same when the file is replaced. */
-static json_t *evaluate_all(const struct lookup_map *map, struct flag_context *who)
+static json_t *evaluate_all(const struct lookup_map *map, struct flag_context *ctx)
 {
     char name[lookup_buffer_size(LOOKUP_NAME_MAX)] = "";
     json_t *list = json_array(), *value;
@@ -164,8 +164,8 @@ static json_t *evaluate_all(const struct lookup_map *map, struct flag_context *w
     if (names.len)
         qsort(names.data, names.len / sizeof(name), sizeof(name), compare_names);
     for (size_t at = 0; at < names.len; at += sizeof(name)) {
-        if (evaluate_in(map, bytes_str((const char *)names.data + at), who, &value) == 0)
-            json_array_append_new(list, for_ofrep(value));
+        if (evaluate_in_map(map, bytes_str((const char *)names.data + at), ctx, &value) == 0)
+            json_array_append_new(list, convert_to_ofrep(value));
     }
     buf_deinit(&names);
     return list;
@@ -173,16 +173,16 @@ static json_t *evaluate_all(const struct lookup_map *map, struct flag_context *w
 
 void native_ofrep_flags(struct exchange *x)
 {
-    struct flag_context who;
-    struct mapper_ref use;
+    struct flag_context ctx;
+    struct mapper_ref ref;
 
-    if (!read_context(x, &who))
+    if (!read_context(x, &ctx))
         return;
-    if (mapper_enter(x->hub->lookup_file, /* hash= */ 0, &use)) {
+    if (mapper_enter(x->hub->lookup_file, /* hash= */ 0, &ref)) {
         respond_ofrep_error(x, 500, /* code= */ NULL, UNREADABLE);
         return;
     }
-    native_respond(x, 200, json_pack("{s:o}", "flags", evaluate_all(use.map, &who)));
-    mapper_leave(x->hub->lookup_file, &use);
+    native_respond(x, 200, json_pack("{s:o}", "flags", evaluate_all(ref.map, &ctx)));
+    mapper_leave(x->hub->lookup_file, &ref);
     x->uses_etag = true;
 }

@@ -13,7 +13,7 @@ void native_put_flags(struct exchange *x)
 {
     struct put_flags request = {0};
 
-    if (!native_file(x, flag_file_read, &request, sizeof(request)))
+    if (!native_parse_file(x, flag_file_read, &request, sizeof(request)))
         return;
     /* `anew` restarts rollouts and experiments even if they are unchanged. */
     request.anew = target_flag(&x->target, "anew");
@@ -46,7 +46,7 @@ static const char *read_report(json_t *item, struct flag_report *ret, json_error
 
 void native_report_flag(struct exchange *x)
 {
-    json_t *body = native_body(x);
+    json_t *body = native_parse_body(x);
 
     if (!body)
         return;

@@ -19,7 +19,7 @@ static bool read_time(struct exchange *x, const char *name, int64_t *ret)
         return true;
     if (read_number(text, &number) == 0 && number > 0 && number <= INT64_MAX)
         *ret = (int64_t)number;
-    else if (units_duration_us(text, &ago_us) == 0)
+    else if (units_parse_duration_us(text, &ago_us) == 0)
         *ret = (clock_wall_us() - ago_us) / KITH_MS;
     else
         response_error(x, 400, "bad_request",
@@ -32,7 +32,7 @@ static bool read_step(struct exchange *x, uint32_t *ret)
     struct bytes text = target_get(&x->target, "step");
     int64_t step_us = 0;
 
-    if (text.len && (units_duration_us(text, &step_us) || step_us < KITH_SEC ||
+    if (text.len && (units_parse_duration_us(text, &step_us) || step_us < KITH_SEC ||
                      step_us > 60 * 24 * KITH_HOUR / 2)) {
         response_error(x, 400, "bad_request",
                        "step: expected a duration such as 10s, 5m or 1h, up to 30d");
@@ -48,7 +48,7 @@ static bool read_series(struct exchange *x, struct get_history *q)
     unsigned at = 0;
 
     q->series = series;
-    while (target_each(&x->target, "series", &at, &series[q->series_n]))
+    while (target_next_value(&x->target, "series", &at, &series[q->series_n]))
         q->series_n += series[q->series_n].len > 0;
     return true;
 }
@@ -63,9 +63,9 @@ static void show_history(struct exchange *x, enum wire_kind kind, struct bytes p
         response_error(x, 500, "internal", "cannot parse the daemon's response");
     } else if (bytes_equal_str(target_get(&x->target, "format"), "csv")) {
         response_text(x, "text/csv; charset=utf-8", "");
-        view_history_csv(&x->response.body, &values);
+        view_history_write_csv(&x->response.body, &values);
     } else {
-        view_history_json(response_json(x), &values);
+        view_history_write_json(response_json(x), &values);
     }
 }
 

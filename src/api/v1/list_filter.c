@@ -18,7 +18,7 @@ struct label { /* a label selector */
 };
 
 /* `labels` is an object or an array of tags. A tag matches only a selector without a value. */
-static bool json_has(const json_t *labels, const struct label *want)
+static bool json_has_label(const json_t *labels, const struct label *want)
 {
     const json_t *value = json_object_getn(labels, (const char *)want->key.data, want->key.len);
     json_t *tag;
@@ -34,7 +34,7 @@ static bool json_has(const json_t *labels, const struct label *want)
     return false;
 }
 
-static bool pairs_have(const struct pair *pairs, uint32_t n, const struct label *want)
+static bool pairs_have_label(const struct pair *pairs, uint32_t n, const struct label *want)
 {
     for (uint32_t i = 0; i < n; i++) {
         if (bytes_equal(pairs[i].key, want->key) &&
@@ -44,19 +44,19 @@ static bool pairs_have(const struct pair *pairs, uint32_t n, const struct label 
     return false;
 }
 
-static bool node_has(const struct directory *d, const json_t *item, const struct label *want)
+static bool node_has_label(const struct directory *d, const json_t *item, const struct label *want)
 {
     struct ulid id;
     const struct dir_member *m = NULL;
 
     if (ulid_parse(&id, text_of(json_object_get(item, "node"))) == 0)
         m = directory_member(d, &id);
-    return m && pairs_have(m->info.tags, m->info.tags_n, want);
+    return m && pairs_have_label(m->info.tags, m->info.tags_n, want);
 }
 
-static bool service_has(struct directory *d, struct bytes name, const struct label *want)
+static bool service_has_label(struct directory *d, struct bytes name, const struct label *want)
 {
-    const struct dir_service *s = name.len ? directory_service(d, name) : NULL;
+    const struct dir_service *s = name.len ? directory_read_service(d, name) : NULL;
 
     if (!s)
         return false;
@@ -64,7 +64,7 @@ static bool service_has(struct directory *d, struct bytes name, const struct lab
         if (bytes_equal(s->info.tags[i], want->key))
             return true;
     }
-    return pairs_have(s->info.meta, s->info.meta_n, want);
+    return pairs_have_label(s->info.meta, s->info.meta_n, want);
 }
 
 static bool has_label(struct exchange *x, const json_t *item, const struct label *want)
@@ -75,9 +75,9 @@ static bool has_label(struct exchange *x, const json_t *item, const struct label
     const json_t *service = json_object_get(item, "service");
     const json_t *name = json_object_get(item, "endpoints") ? json_object_get(item, "name") : NULL;
 
-    return json_has(json_object_get(item, "tags"), want) ||
-           json_has(json_object_get(item, "meta"), want) || node_has(d, item, want) ||
-           service_has(d, text_of(service ? service : name), want);
+    return json_has_label(json_object_get(item, "tags"), want) ||
+           json_has_label(json_object_get(item, "meta"), want) || node_has_label(d, item, want) ||
+           service_has_label(d, text_of(service ? service : name), want);
 }
 
 static struct label read_label(struct bytes text)
@@ -97,7 +97,7 @@ static bool has_labels(struct exchange *x, const json_t *item)
     struct bytes text;
     unsigned at = 0;
 
-    while (target_each(&x->target, "label", &at, &text)) {
+    while (target_next_value(&x->target, "label", &at, &text)) {
         struct label want = read_label(text);
 
         if (!has_label(x, item, &want))
@@ -121,7 +121,7 @@ static bool has_state(const struct exchange *x, const json_t *item)
 
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && !state; i++)
         state = json_object_get(item, names[i]);
-    while (target_each(&x->target, "state", &at, &wanted)) {
+    while (target_next_value(&x->target, "state", &at, &wanted)) {
         if (bytes_equal(text_of(state), wanted))
             return true;
     }
@@ -140,7 +140,8 @@ static int compare_entries(const void *a, const void *b)
     return bytes_compare(((const struct entry *)a)->key, ((const struct entry *)b)->key);
 }
 
-static struct bytes key_of(const json_t *item, const struct list_sort_key *key, struct arena *mem)
+static struct bytes make_sort_key(const json_t *item, const struct list_sort_key *key,
+                                  struct arena *mem)
 {
     struct bytes first = text_of(json_object_get(item, key->first));
     struct bytes second = {0};
@@ -187,7 +188,7 @@ static void sort_entries(struct entry *entries, const json_t *items,
 
     for (size_t i = 0; i < n; i++) {
         entries[i].item = json_array_get(items, i);
-        entries[i].key = key_of(entries[i].item, key, mem);
+        entries[i].key = make_sort_key(entries[i].item, key, mem);
     }
     if (n)
         qsort(entries, n, sizeof(*entries), compare_entries);
@@ -211,7 +212,7 @@ static json_t *select_page(struct exchange *x, const json_t *items, const struct
         if (cursor.key.len && (key->descending ? order >= 0 : order <= 0))
             continue;
         if (json_array_size(out) == limit) {
-            x->response.next = escape_cursor(cursor.key, &x->mem);
+            x->response.next_cursor = escape_cursor(cursor.key, &x->mem);
             break;
         }
         json_array_append(out, e->item);

@@ -19,14 +19,14 @@ static void show_log(struct exchange *x, enum wire_kind kind, struct bytes paylo
         response_error(x, 500, "internal", "cannot parse the daemon's response");
         return;
     }
-    x->unsettled = logs.data.len == 0; /* with `wait`, block until there is output */
+    x->keep_polling = logs.data.len == 0; /* with `wait`, block until there is output */
     if (target_flag(&x->target, "raw")) {
         response_text(x, "application/octet-stream", "");
         buf_append(&x->response.body, logs.data.data, logs.data.len);
         return;
     }
     /* Each invalid byte becomes a three-byte replacement character. */
-    struct bytes text = wire_text_make(&x->mem, logs.data, 3 * logs.data.len);
+    struct bytes text = wire_text_sanitize(&x->mem, logs.data, 3 * logs.data.len);
 
     native_respond(
         x, 200,
@@ -40,8 +40,8 @@ void native_logs(struct exchange *x)
     struct get_logs request = {.instance = x->match.args[0]};
     uint64_t tail = 0;
 
-    if (!native_number(x, "offset", UINT64_MAX, &request.offset) ||
-        !native_number(x, "tail", UINT32_MAX, &tail))
+    if (!native_read_number(x, "offset", UINT64_MAX, &request.offset) ||
+        !native_read_number(x, "tail", UINT32_MAX, &tail))
         return;
     request.tail_bytes = (uint32_t)tail;
     request.timestamps = target_flag(&x->target, "timestamps");
@@ -110,8 +110,8 @@ static void show_lines(struct exchange *x, enum wire_kind kind, struct bytes pay
     json_t *lines = json_array();
 
     for (uint32_t i = 0; i < logs.page->records_n; i++)
-        json_array_append_new(lines, view_log_json(&logs.page->records[i]));
-    x->unsettled = logs.page->records_n == 0 && !logs.page->more;
+        json_array_append_new(lines, view_log_to_json(&logs.page->records[i]));
+    x->keep_polling = logs.page->records_n == 0 && !logs.page->more;
     native_respond(x, 200,
                    json_pack("{s:s, s:I, s:I, s:b, s:o}", "instance", ulid_text(&logs.instance).s,
                              "offset", (json_int_t)logs.offset, "next", (json_int_t)logs.next,
@@ -125,7 +125,7 @@ static bool read_time(struct exchange *x, const char *name, int64_t *ret_ms)
 
     if (!text.len)
         return true;
-    if (units_duration_us(text, &age_us) == 0 || read_duration(text, &age_us) == 0)
+    if (units_parse_duration_us(text, &age_us) == 0 || read_duration(text, &age_us) == 0)
         *ret_ms = (clock_wall_us() - age_us) / KITH_MS;
     else if (!rfc3339_read(arena_str(&x->mem, text), ret_ms))
         *ret_ms = 0;
@@ -163,9 +163,10 @@ void native_log_lines(struct exchange *x)
         .service = x->match.args[0], .instance = x->match.args[1], .query = &query};
     uint64_t last = 0;
 
-    if (!native_number(x, "offset", UINT64_MAX, &request.offset) ||
-        !native_number(x, "last", UINT32_MAX, &last) || !read_time(x, "since", &request.since_ms) ||
-        !read_time(x, "until", &query.until_ms) || !read_stream_and_node(x, &request, &query))
+    if (!native_read_number(x, "offset", UINT64_MAX, &request.offset) ||
+        !native_read_number(x, "last", UINT32_MAX, &last) ||
+        !read_time(x, "since", &request.since_ms) || !read_time(x, "until", &query.until_ms) ||
+        !read_stream_and_node(x, &request, &query))
         return;
     if (query.until_ms && query.until_ms < request.since_ms) {
         response_error(x, 400, "bad_request", "until is earlier than since");

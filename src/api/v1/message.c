@@ -141,7 +141,7 @@ static int read_value(struct reader *r, const struct wire_field *f, void *p, con
 
 /* Whether the list is written as a JSON object, as in responses (formats/view/column.h): its items have two fields,
  * the first a string. */
-static bool is_pair(const struct wire_field *f)
+static bool is_pair_list(const struct wire_field *f)
 {
     return f->list && f->type == WIRE_T_STRUCT && f->sub->fields_n == 2 &&
            f->sub->fields[0].type == WIRE_T_STR && !f->sub->fields[0].list &&
@@ -178,11 +178,11 @@ static int read_items(struct reader *r, const struct wire_field *f, uint8_t *ite
 
 static int read_list(struct reader *r, const struct wire_field *f, void *ret, const json_t *value)
 {
-    bool pairs = is_pair(f) && json_is_object(value);
+    bool pairs = is_pair_list(f) && json_is_object(value);
     size_t size = pairs ? json_object_size(value) : json_array_size(value);
 
     if (!pairs && !json_is_array(value))
-        return fail_field(r, f, is_pair(f) ? "expected an object" : "expected a list");
+        return fail_field(r, f, is_pair_list(f) ? "expected an object" : "expected a list");
     if (size > f->max_items)
         return fail_field(r, f, "too many items");
     uint32_t n = (uint32_t)size;
@@ -206,7 +206,7 @@ static int fail_unknown_field(struct reader *r, const struct wire_struct *type, 
     return 1;
 }
 
-static const struct wire_field *field_named(const struct wire_struct *type, const char *name)
+static const struct wire_field *find_field(const struct wire_struct *type, const char *name)
 {
     for (uint32_t i = 0; i < type->fields_n; i++) {
         if (strcmp(type->fields[i].name, name) == 0)
@@ -238,7 +238,7 @@ static int read_struct(struct reader *r, const struct wire_struct *type, void *r
 
     json_object_foreach((json_t *)(uintptr_t)object, key, value)
     {
-        const struct wire_field *f = field_named(type, key);
+        const struct wire_field *f = find_field(type, key);
 
         if (!f)
             bad = fail_unknown_field(r, type, key);

@@ -64,7 +64,7 @@ struct metric {
     struct bytes name;         /* the name in `kith info` */
     bool gauge, micros;
     int64_t value;
-    uint32_t number; /* original position, for a stable sort */
+    uint32_t position; /* original position, for a stable sort */
 };
 
 static bool is_among(struct bytes name, const char *const *list, size_t n)
@@ -106,7 +106,7 @@ static void add_name(struct buf *out, struct bytes name)
 
 static struct metric metric_of(const struct counter *c, uint32_t number, struct arena *mem)
 {
-    struct metric m = {.name = c->name, .value = c->value, .number = number};
+    struct metric m = {.name = c->name, .value = c->value, .position = number};
     struct buf family = {0};
     struct bytes base = c->name;
 
@@ -133,7 +133,7 @@ static int compare_metrics(const void *a, const void *b)
 
     if (order != 0)
         return order;
-    return x->number < y->number ? -1 : x->number > y->number;
+    return x->position < y->position ? -1 : x->position > y->position;
 }
 
 static void write_head(struct buf *out, const struct metric *m)
@@ -154,8 +154,8 @@ static void write_seconds(struct buf *out, int64_t us)
                (us < 0 ? -us : us) / 1000000, (us < 0 ? -us : us) % 1000000);
 }
 
-void metrics_counters(struct buf *out, const struct counter *counters, uint32_t counters_n,
-                      struct arena *mem)
+void metrics_write_counters(struct buf *out, const struct counter *counters, uint32_t counters_n,
+                            struct arena *mem)
 {
     struct metric *list = arena_array(mem, 2 * (size_t)counters_n, sizeof(*list));
     uint32_t n = 0;
@@ -249,10 +249,10 @@ static void write_endpoints(struct buf *out, const struct directory *d)
                  "# TYPE kith_endpoints gauge\n");
     for (unsigned i = 0; i < FINGERPRINT_HEALTHS; i++)
         buf_printf(out, "kith_endpoints{health=\"%s\"} %" PRIu64 "\n",
-                   endpoint_health_name((enum endpoint_health)i), d->healths[i]);
+                   endpoint_health_name((enum endpoint_health)i), d->health_counts[i]);
 }
 
-void metrics_label(struct buf *out, const char *name, struct bytes value)
+void metrics_write_label(struct buf *out, const char *name, struct bytes value)
 {
     buf_printf(out, "%s=\"", name);
     for (size_t i = 0; i < value.len; i++) {
@@ -272,9 +272,9 @@ static void write_peer(struct buf *out, const struct info *info)
     buf_str(out, "# HELP kith_info Information about this host.\n"
                  "# TYPE kith_info gauge\n"
                  "kith_info{");
-    metrics_label(out, "name", info->name);
-    metrics_label(out, ",node", bytes_str(ulid_text(&info->id).s));
-    metrics_label(out, ",version", info->version);
+    metrics_write_label(out, "name", info->name);
+    metrics_write_label(out, ",node", bytes_str(ulid_text(&info->id).s));
+    metrics_write_label(out, ",version", info->version);
     buf_str(out, "} 1\n");
     write_metric(out, "kith_rows", "gauge", "Rows of the replicated cluster state.", info->rows);
     buf_str(out, "# HELP kith_uptime_seconds Time since the daemon started.\n"
@@ -301,7 +301,7 @@ static bool read_memory(uint64_t *ret_virtual, uint64_t *ret_resident)
     return read;
 }
 
-static uint64_t open_descriptors(void)
+static uint64_t count_open_fds(void)
 {
     uint64_t n = 0;
     DIR *dir = opendir("/proc/self/fd");
@@ -329,7 +329,7 @@ static void write_process(struct buf *out)
         write_metric(out, "process_virtual_memory_bytes", "gauge", "Address space.", all);
         write_metric(out, "process_resident_memory_bytes", "gauge", "Resident memory.", resident);
     }
-    write_metric(out, "process_open_fds", "gauge", "Open file descriptors.", open_descriptors());
+    write_metric(out, "process_open_fds", "gauge", "Open file descriptors.", count_open_fds());
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
         write_metric(out, "process_max_fds", "gauge", "Maximum number of open file descriptors.",
                      limit.rlim_cur);
@@ -357,7 +357,7 @@ static void write_all(struct exchange *x, const struct scrape *s)
     write_peer(out, &s->info);
     write_members(out, &x->hub->directory);
     write_endpoints(out, &x->hub->directory);
-    metrics_counters(out, s->info.counters, s->info.counters_n, &x->mem);
+    metrics_write_counters(out, s->info.counters, s->info.counters_n, &x->mem);
     metrics_data_write(out, &s->report);
     write_server(out, x->hub);
     if (x->hub->more_metrics)
@@ -367,7 +367,7 @@ static void write_all(struct exchange *x, const struct scrape *s)
         return;
     struct bytes text = arena_bytes(&x->mem, buf_bytes(out));
 
-    metrics_json(response_json(x), text, clock_wall_us());
+    metrics_write_json(response_json(x), text, clock_wall_us());
 }
 
 static bool decode_response(struct exchange *x, enum wire_kind kind, struct bytes payload,

@@ -14,10 +14,10 @@ void metrics_show(struct exchange *x);
 void metrics_show_consul(struct exchange *x);
 
 /* Appends name="value". */
-void metrics_label(struct buf *out, const char *name, struct bytes value);
+void metrics_write_label(struct buf *out, const char *name, struct bytes value);
 
 /* Writes only the counters, sorted by family. `mem` is scratch space. Exported for tests. */
-void metrics_counters(struct buf *out, const struct counter *counters, uint32_t counters_n,
-                      struct arena *mem);
+void metrics_write_counters(struct buf *out, const struct counter *counters, uint32_t counters_n,
+                            struct arena *mem);
 
 #endif

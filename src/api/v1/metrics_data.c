@@ -17,12 +17,12 @@ static void begin_sample(struct buf *out, const struct metric_family *f, const c
         if (!l->value.len)
             continue;
         buf_byte(out, separator);
-        metrics_label(out, l->name, l->value);
+        metrics_write_label(out, l->name, l->value);
         separator = ',';
     }
     if (bound) {
         buf_byte(out, separator);
-        metrics_label(out, "le", bytes_str(bound));
+        metrics_write_label(out, "le", bytes_str(bound));
     }
     buf_str(out, separator == ',' || bound ? "} " : " ");
 }

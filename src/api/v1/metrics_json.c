@@ -108,7 +108,7 @@ static void write_sample(struct buf *out, struct line l, struct bytes *sum)
 
     snprintf(mean, sizeof(mean), "%.9f", count > 0 ? all / count : 0);
     json_open(out, '{');
-    json_text_of(out, "Name", l.name);
+    json_put_text(out, "Name", l.name);
     write_value(out, "Count", l.value);
     write_value(out, "Sum", *sum);
     write_value(out, "Mean", bytes_str(mean));
@@ -119,7 +119,7 @@ static void write_sample(struct buf *out, struct line l, struct bytes *sum)
 static void write_scalar(struct buf *out, enum kind kind, struct line l)
 {
     json_open(out, '{');
-    json_text_of(out, "Name", l.name);
+    json_put_text(out, "Name", l.name);
     if (kind == GAUGE) {
         write_value(out, "Value", l.value);
     } else {
@@ -150,7 +150,7 @@ static void write_list(struct buf *out, enum kind kind, struct bytes text)
     json_close(out, ']');
 }
 
-void metrics_json(struct buf *out, struct bytes text, kith_time wall_us)
+void metrics_write_json(struct buf *out, struct bytes text, kith_time wall_us)
 {
     time_t seconds = wall_us / KITH_SEC;
     char stamp[40] = "";
@@ -159,7 +159,7 @@ void metrics_json(struct buf *out, struct bytes text, kith_time wall_us)
     if (gmtime_r(&seconds, &tm))
         strftime(stamp, sizeof(stamp), "%Y-%m-%d %H:%M:%S +0000 UTC", &tm);
     json_open(out, '{');
-    json_string_of(out, "Timestamp", stamp);
+    json_put_string(out, "Timestamp", stamp);
     write_list(out, GAUGE, text);
     json_name(out, "Points");
     json_open(out, '[');

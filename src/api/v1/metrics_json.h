@@ -11,6 +11,6 @@
 #include "lib/base/time.h"
 
 /* `text` must be output of metrics.c. It is not validated. */
-void metrics_json(struct buf *out, struct bytes text, kith_time wall_us);
+void metrics_write_json(struct buf *out, struct bytes text, kith_time wall_us);
 
 #endif

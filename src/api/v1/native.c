@@ -28,7 +28,7 @@ void native_members(struct exchange *x)
         native_request(x, WIRE_GET_MEMBERS, &(struct get_members){.all = true}, native_list);
         return;
     }
-    if (exchange_blocks(x, &d->nodes))
+    if (exchange_await_change(x, &d->nodes))
         return;
     show_members(response_json(x), d);
     filter_response(x, &(struct list_sort_key){.first = "id"});
@@ -96,7 +96,7 @@ static bool is_remote_service(const struct dir_service *s)
 static void show_all_services(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct directory *d = &x->hub->directory;
-    json_t *items = native_items(x, kind, payload), *by_name = json_object(), *item;
+    json_t *items = native_decode_items(x, kind, payload), *by_name = json_object(), *item;
     size_t i;
 
     json_array_foreach(items, i, item)
@@ -128,11 +128,11 @@ void native_services(struct exchange *x)
 static void show_one_service(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct directory *d = &x->hub->directory;
-    json_t *items = native_items(x, kind, payload);
+    json_t *items = native_decode_items(x, kind, payload);
     json_t *item = json_incref(json_array_get(items, 0));
 
     d->read_failed = false;
-    const struct dir_service *s = item ? directory_service(d, x->match.args[0]) : NULL;
+    const struct dir_service *s = item ? directory_read_service(d, x->match.args[0]) : NULL;
 
     if (item && json_is_null(json_object_get(item, "id"))) {
         json_int_t count = json_integer_value(json_object_get(item, "registered"));
@@ -196,7 +196,7 @@ static bool is_wanted(const struct exchange *x, const struct dir_service *s,
 
     if (target_flag(&x->target, "passing") && e->health == ENDPOINT_HEALTH_CRITICAL)
         return false;
-    while (target_each(&x->target, "tag", &at, &tag)) {
+    while (target_next_value(&x->target, "tag", &at, &tag)) {
         if (!has_tag(s, e, tag))
             return false;
     }
@@ -219,9 +219,9 @@ void native_endpoints(struct exchange *x)
     struct bytes name = x->match.args[0];
     uint32_t n = 0;
 
-    if (exchange_blocks(x, directory_resource(d, name)))
+    if (exchange_await_change(x, directory_resource(d, name)))
         return;
-    const struct dir_service *s = directory_service(d, name);
+    const struct dir_service *s = directory_read_service(d, name);
 
     if (!s) {
         response_error(x, 404, "not_found", "there is no service " BYTES_FMT, BYTES_ARG(name));

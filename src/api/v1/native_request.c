@@ -12,7 +12,7 @@
 
 /* ---- requests ---- */
 
-json_t *native_body(struct exchange *x)
+json_t *native_parse_body(struct exchange *x)
 {
     json_error_t error;
     json_t *json;
@@ -33,7 +33,7 @@ static bool is_transport_param(struct bytes name)
            bytes_equal_str(name, SESSION_KEY_PARAMETER);
 }
 
-json_t *native_query(const struct exchange *x)
+json_t *native_parse_query(const struct exchange *x)
 {
     json_t *object = json_object();
 
@@ -65,13 +65,13 @@ bool native_read_object(struct exchange *x, const struct wire_struct *type, void
     return good;
 }
 
-bool native_read(struct exchange *x, const struct wire_struct *type, void *message)
+bool native_read_fields(struct exchange *x, const struct wire_struct *type, void *message)
 {
-    json_t *body = native_body(x);
+    json_t *body = native_parse_body(x);
 
     if (!body)
         return false;
-    json_t *query = native_query(x);
+    json_t *query = native_parse_query(x);
     bool good;
 
     json_object_update(body, query); /* the query overrides the body */
@@ -114,14 +114,14 @@ static json_t *items_of(const struct reply_fields *fields, const struct wire_str
     json_t *array = json_array();
 
     if (fields->list)
-        items = wire_load_list(column_field(type, fields->list), response);
+        items = wire_load_list(column_find_field(type, fields->list), response);
     for (uint32_t i = 0; i < items.n; i++)
         json_array_append_new(
-            array, columns_object(fields->columns, items.items + i * fields->columns->type->size));
+            array, columns_to_json(fields->columns, items.items + i * fields->columns->type->size));
     return array;
 }
 
-json_t *native_items(struct exchange *x, enum wire_kind kind, struct bytes payload)
+json_t *native_decode_items(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     const struct reply_fields *fields = reply_fields_of(kind);
     const struct wire_kind_info *info = frame_kind(kind);
@@ -195,7 +195,7 @@ static void start_worker(struct exchange *x, spec_reader *reader, const void *in
     worker_start(x, parse_in_worker);
 }
 
-bool native_file(struct exchange *x, spec_reader *reader, void *ret, size_t size)
+bool native_parse_file(struct exchange *x, spec_reader *reader, void *ret, size_t size)
 {
     if (x->worker) {
         if (!worker_has_ended(x))
@@ -250,7 +250,7 @@ static const struct {
 
 void native_list(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    json_t *items = native_items(x, kind, payload);
+    json_t *items = native_decode_items(x, kind, payload);
     struct list_sort_key key = {.first = "id"};
 
     for (size_t i = 0; i < sizeof(sort_keys) / sizeof(sort_keys[0]); i++) {
@@ -279,7 +279,7 @@ static void respond_not_found(struct exchange *x, enum wire_kind kind)
 static void respond_first_item(struct exchange *x, enum wire_kind kind, struct bytes payload,
                                unsigned status)
 {
-    json_t *items = native_items(x, kind, payload);
+    json_t *items = native_decode_items(x, kind, payload);
 
     if (!items)
         return;
@@ -300,7 +300,7 @@ void native_accepted(struct exchange *x, enum wire_kind kind, struct bytes paylo
     respond_first_item(x, kind, payload, 202);
 }
 
-bool native_number(struct exchange *x, const char *name, uint64_t max, uint64_t *ret)
+bool native_read_number(struct exchange *x, const char *name, uint64_t max, uint64_t *ret)
 {
     int r = target_number(&x->target, name, ret);
 

@@ -17,22 +17,22 @@
 
 /* Sets the message's fields from the body and the query, and keeps the others. Returns false after responding with
  * 400. */
-bool native_read(struct exchange *x, const struct wire_struct *type, void *message);
+bool native_read_fields(struct exchange *x, const struct wire_struct *type, void *message);
 /* Reads a numeric query parameter, and leaves *ret unchanged if it is absent. Returns false after responding with
  * 400. */
-bool native_number(struct exchange *x, const char *name, uint64_t max, uint64_t *ret);
+bool native_read_number(struct exchange *x, const char *name, uint64_t max, uint64_t *ret);
 /* Return the body and the query parameters as JSON, which the caller releases. An empty body yields an empty object.
- * For invalid JSON, native_body() responds with 400 and returns NULL. */
-json_t *native_body(struct exchange *x);
-json_t *native_query(const struct exchange *x);
-/* Like native_read(), but reads only `object`. */
+ * For invalid JSON, native_parse_body() responds with 400 and returns NULL. */
+json_t *native_parse_body(struct exchange *x);
+json_t *native_parse_query(const struct exchange *x);
+/* Like native_read_fields(), but reads only `object`. */
 bool native_read_object(struct exchange *x, const struct wire_struct *type, void *message,
                         const json_t *object);
 
 /* Parses the body as a YAML or JSON file into the `size` bytes at `ret`. If this returns false, the handler must
  * return. Either an error response is set, or the body exceeds NATIVE_INLINE_BYTES: a worker (api/http/worker.h)
  * then parses it, and the handler is called again. */
-bool native_file(struct exchange *x, spec_reader *reader, void *ret, size_t size);
+bool native_parse_file(struct exchange *x, spec_reader *reader, void *ret, size_t size);
 
 /* Sends the message to the peer. Responds with 400 if it violates the bounds in proto/. */
 void native_request(struct exchange *x, enum wire_kind kind, const void *message,
@@ -40,7 +40,7 @@ void native_request(struct exchange *x, enum wire_kind kind, const void *message
 
 /* Converts the peer's response to a JSON array, which the caller releases. A response that is not a list becomes the
  * only item. Returns NULL after responding with 500. */
-json_t *native_items(struct exchange *x, enum wire_kind kind, struct bytes payload);
+json_t *native_decode_items(struct exchange *x, enum wire_kind kind, struct bytes payload);
 
 /* Responds with `value`, and releases it. */
 void native_respond(struct exchange *x, unsigned status, json_t *value);

@@ -49,7 +49,7 @@ static void send_plain_request(struct exchange *x)
     struct arena mem = {0};
     uint8_t *request = arena_alloc(&mem, frame_kind(plain->kind)->type->size);
 
-    if (!plain->body || native_read(x, plain->body, request + plain->body_at)) {
+    if (!plain->body || native_read_fields(x, plain->body, request + plain->body_at)) {
         for (unsigned i = 0; i < plain->fields_n; i++)
             bind_field(x, &plain->fields[i], request);
         native_request(x, plain->kind, request, plain->reply);

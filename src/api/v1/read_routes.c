@@ -34,7 +34,7 @@ static void show_matching_item(struct exchange *x, json_t *items, const char *ke
 
 static void show_one_member(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    json_t *items = native_items(x, kind, payload);
+    json_t *items = native_decode_items(x, kind, payload);
 
     if (items)
         show_matching_item(x, items, "id", "name");
@@ -48,7 +48,7 @@ void native_member(struct exchange *x)
 
 static void show_counters(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    json_t *items = native_items(x, kind, payload);
+    json_t *items = native_decode_items(x, kind, payload);
 
     if (!items)
         return;
@@ -65,7 +65,7 @@ void native_metrics(struct exchange *x)
 
 static void show_one_instance(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    json_t *items = native_items(x, kind, payload);
+    json_t *items = native_decode_items(x, kind, payload);
 
     if (items)
         show_matching_item(x, items, "id", "id");
@@ -88,7 +88,7 @@ static void show_dot_graph(struct exchange *x, enum wire_kind kind, struct bytes
         return;
     }
     response_text(x, "text/vnd.graphviz", "");
-    view_dot(&x->response.body, &graph);
+    view_write_dot(&x->response.body, &graph);
 }
 
 void native_graph(struct exchange *x)
@@ -104,7 +104,7 @@ void native_what_if(struct exchange *x)
     unsigned at = 0;
 
     while (request.lose_n < GET_WHAT_IF_LOSE_MAX_ITEMS &&
-           target_each(&x->target, "lose", &at, &hosts[request.lose_n]))
+           target_next_value(&x->target, "lose", &at, &hosts[request.lose_n]))
         request.lose_n++;
     native_request(x, WIRE_GET_WHAT_IF, &request, native_one);
 }
@@ -125,7 +125,7 @@ static void show_one_command(struct exchange *x, enum wire_kind kind, struct byt
     struct wire_error err;
 
     if (commands_decode(&response, payload, &mem, &err) == 0 && response.commands_n)
-        x->unsettled = response.commands[0].state < COMMAND_STATE_DONE;
+        x->keep_polling = response.commands[0].state < COMMAND_STATE_DONE;
     arena_deinit(&mem);
     native_one(x, kind, payload);
 }
@@ -143,10 +143,10 @@ void native_command(struct exchange *x)
 /* Keeps chronological order. The peer has already applied the limit. */
 static void list_events(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    json_t *items = native_items(x, kind, payload);
+    json_t *items = native_decode_items(x, kind, payload);
 
     /* With `wait`, block until the next event. */
-    x->unsettled = items && json_array_size(items) == 0;
+    x->keep_polling = items && json_array_size(items) == 0;
     if (items)
         native_respond_list(x, items, NULL);
 }
@@ -155,8 +155,8 @@ void native_events(struct exchange *x)
 {
     uint64_t after = 0, limit = 0;
 
-    if (native_number(x, "after", UINT64_MAX, &after) &&
-        native_number(x, "limit", UINT32_MAX, &limit))
+    if (native_read_number(x, "after", UINT64_MAX, &after) &&
+        native_read_number(x, "limit", UINT32_MAX, &limit))
         native_request(x, WIRE_GET_EVENTS,
                        &(struct get_events){.after = after, .limit = (uint32_t)limit}, list_events);
 }

@@ -22,11 +22,11 @@ static void respond_with_findings(struct exchange *x, const struct check_respons
 
     for (size_t i = 0; i < cluster_checks_n; i++) {
         if (responses[i].kind == WIRE_FAILED)
-            cluster_check_failed(&f, &cluster_checks[i], responses[i].message);
+            cluster_check_add_failure(&f, &cluster_checks[i], responses[i].message);
         else
             cluster_checks[i].evaluate(&f, responses[i].message, clock_wall_us() / KITH_MS);
     }
-    native_respond(x, 200, findings_json(&f));
+    native_respond(x, 200, findings_to_json(&f));
     findings_deinit(&f);
 }
 

@@ -43,15 +43,15 @@ static void write_labels(struct buf *out, const struct dir_service *s,
 
     json_name(out, "labels");
     json_open(out, '{');
-    json_text_of(out, "__meta_kith_service", s->name);
-    json_text_of(out, "__meta_kith_node", e->node_name);
-    json_string_of(out, "__meta_kith_instance", ulid_text(&e->instance).s);
-    json_text_of(out, "__meta_kith_registration", e->registration);
-    json_text_of(out, "__meta_kith_port_name", e->port_name);
-    json_string_of(out, "__meta_kith_health", endpoint_health_name(e->health));
-    json_text_of(out, "__meta_kith_tags", join_tags(tags, tags_n, mem));
+    json_put_text(out, "__meta_kith_service", s->name);
+    json_put_text(out, "__meta_kith_node", e->node_name);
+    json_put_string(out, "__meta_kith_instance", ulid_text(&e->instance).s);
+    json_put_text(out, "__meta_kith_registration", e->registration);
+    json_put_text(out, "__meta_kith_port_name", e->port_name);
+    json_put_string(out, "__meta_kith_health", endpoint_health_name(e->health));
+    json_put_text(out, "__meta_kith_tags", join_tags(tags, tags_n, mem));
     for (uint32_t i = 0; i < meta_n; i++)
-        json_text_of(out, label_name(meta[i].key, mem), meta[i].value);
+        json_put_text(out, label_name(meta[i].key, mem), meta[i].value);
     json_close(out, '}');
 }
 
@@ -63,7 +63,7 @@ static void write_target(struct buf *out, const struct dir_service *s,
                                                   BYTES_ARG(e->addr), e->port));
 
     json_open(out, '{');
-    json_texts_of(out, "targets", &address, 1);
+    json_put_texts(out, "targets", &address, 1);
     write_labels(out, s, e, mem);
     json_close(out, '}');
 }
@@ -73,7 +73,7 @@ static bool is_wanted(const struct exchange *x, const struct dir_service *s)
     struct bytes name;
     unsigned at = 0;
 
-    while (target_each(&x->target, "service", &at, &name)) {
+    while (target_next_value(&x->target, "service", &at, &name)) {
         if (bytes_equal(name, s->name))
             return true;
     }
@@ -98,5 +98,5 @@ static void write_service(struct exchange *x, const struct dir_service *s)
 void native_targets(struct exchange *x)
 {
     json_open(response_json(x), '[');
-    exchange_write(x, /* node= */ NULL, write_service, ']');
+    exchange_write_services(x, /* node= */ NULL, write_service, ']');
 }

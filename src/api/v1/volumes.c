@@ -8,7 +8,7 @@ static void send_volume_change(struct exchange *x, enum volume_action action)
 {
     struct change_volume request = {0};
 
-    if (!native_read(x, &change_volume_struct, &request))
+    if (!native_read_fields(x, &change_volume_struct, &request))
         return;
     request.action = action;
     request.name = x->match.args[0];
@@ -44,7 +44,7 @@ static void change_snapshot(struct exchange *x, enum snapshot_action action)
 {
     struct change_volume_snapshot request = {0};
 
-    if (!native_read(x, &change_volume_snapshot_struct, &request))
+    if (!native_read_fields(x, &change_volume_snapshot_struct, &request))
         return;
     request.action = action;
     request.volume = x->match.args[0];

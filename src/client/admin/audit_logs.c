@@ -21,11 +21,11 @@ static bool has_name_or_id(const struct member_info *m, const char *name)
 
 static void warn_of_hidden_hosts(struct connection *conn)
 {
-    struct ask_may query = {.need = {ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_NODE)}};
-    struct conn_result a = connection_try(conn, WIRE_ASK_MAY, &query, CONN_TIMEOUT_MS);
+    struct ask_may query = {.need = {ACCESS_RIGHT_SEE, authority_wildcard(OBJECT_KIND_NODE)}};
+    struct conn_result res = connection_try(conn, WIRE_ASK_MAY, &query, CONN_TIMEOUT_MS);
 
-    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_MAY_TOLD &&
-        !((const struct may_told *)a.response)->allowed)
+    if (res.result == KITH_CLIENT_OK && res.kind == WIRE_MAY_TOLD &&
+        !((const struct may_told *)res.response)->allowed)
         kith_progress("your roles lack `see` on node:*, so hosts that you may not see are omitted, "
                       "with their logs and the heads that they hold");
 }
@@ -45,7 +45,7 @@ int audit_logs_list_hosts(struct audit_hosts *ret, struct connection *conn, cons
     *ret = (struct audit_hosts){0};
     if (!list)
         return status;
-    ret->on = settings->on;
+    ret->enabled = settings->on;
     ret->items = mem_alloc((list->members_n + 1) * sizeof(*ret->items));
     for (; ret->count < list->members_n; ret->count++) {
         const struct member_info *m = &list->members[ret->count];
@@ -75,13 +75,13 @@ int audit_logs_list_hosts(struct audit_hosts *ret, struct connection *conn, cons
 static const void *request_forwarded(struct connection *conn, enum wire_kind kind,
                                      const void *query, enum wire_kind expected, struct buf *why)
 {
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, kind, query, connection_timeout_ms(conn, FORWARD_TIMEOUT_MS));
-    const struct failed *failed = a.response;
+    const struct failed *failed = res.response;
 
-    if (a.result == KITH_CLIENT_OK && a.kind == expected)
-        return a.response;
-    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED)
+    if (res.result == KITH_CLIENT_OK && res.kind == expected)
+        return res.response;
+    if (res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED)
         buf_append(why, failed->text.data, failed->text.len);
     else
         buf_str(why, "no response");

@@ -21,7 +21,7 @@ struct audit_hosts {
     /* All members, ordered by id. The caller frees the array with mem_free(), even after an error. */
     struct audit_host *items;
     uint32_t count;
-    bool on; /* the audit log is enabled */
+    bool enabled; /* the audit log is enabled */
 };
 
 /* `only` is the name or id of the host to choose. NULL chooses all. Reports a failure. */

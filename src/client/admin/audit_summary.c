@@ -70,7 +70,7 @@ int audit_gaps_add(void *gaps, struct bytes lines)
         if (ulid_equal(&node, &g->node) && line.number != g->number + 1 && !g->count++)
             (void)kith_failed("in the log of " BYTES_FMT
                               " line %llu follows line %llu: see `kith audit verify`",
-                              BYTES_ARG(audit_line_text(&line, "host")),
+                              BYTES_ARG(audit_line_get_text(&line, "host")),
                               (unsigned long long)line.number, (unsigned long long)g->number);
         g->node = node;
         g->number = line.number;

@@ -26,7 +26,7 @@ static void verify_host(struct audit_verifier *v, struct connection *conn,
 {
     const struct audit_host *host = &hosts->items[at];
     struct buf notes = {0}, why = {0};
-    uint32_t silent = host->alive ? audit_logs_read_heads(&notes, conn, hosts, at) : 0;
+    uint32_t unanswered = host->alive ? audit_logs_read_heads(&notes, conn, hosts, at) : 0;
 
     v->heads_n = 0;
     bool readable = audit_verifier_add_heads(v, buf_bytes(&notes));
@@ -35,9 +35,9 @@ static void verify_host(struct audit_verifier *v, struct connection *conn,
     if (audit_logs_read_host(conn, host, (struct get_audit){.part = AUDIT_PART_ALL}, consume_lines,
                              v, &why) == KITH_DONE) {
         audit_check_end(&v->check);
-        buf_str(&why, !readable ? "a head that a host holds for it is damaged"
-                      : silent  ? "not all hosts reported which heads they hold for it"
-                                : "");
+        buf_str(&why, !readable    ? "a head that a host holds for it is damaged"
+                      : unanswered ? "not all hosts reported which heads they hold for it"
+                                   : "");
     }
     audit_verifier_end_log(v, why.len ? buf_cstr(&why) : NULL);
     buf_deinit(&notes);
@@ -53,7 +53,7 @@ int audit_verify_cluster(struct audit_verifier *v, struct connection *conn, cons
         if (hosts.items[i].chosen)
             verify_host(v, conn, &hosts, i);
     }
-    if (status == KITH_DONE && !hosts.on)
+    if (status == KITH_DONE && !hosts.enabled)
         kith_progress("the audit log is off, so nothing is recorded: `kith audit on` turns it on");
     mem_free(hosts.items);
     return status;
@@ -89,7 +89,7 @@ static int read_directory(struct audit_verifier *v, const char *directory)
         audit_verifier_add_lines(v, page.lines);
         query.file = page.file;
         query.offset = page.offset;
-    } while (r == 0 && page.file && !v->check.bad);
+    } while (r == 0 && page.file && !v->check.bad_line);
     buf_deinit(&lines);
     if (r == AUDIT_FILES_ROTATED)
         return kith_failed("the oldest lines were removed while they were read: try again");
@@ -106,8 +106,8 @@ static bool is_directory(const char *path)
 /* A problem with the head is reported, and the lines are read anyway. */
 static int verify_directory(struct audit_verifier *v, const char *path)
 {
-    const char *within = arena_printf(&v->mem, "%s/" AUDIT_FILES_DIRECTORY, path);
-    const char *directory = is_directory(within) ? within : path;
+    const char *subdir = arena_printf(&v->mem, "%s/" AUDIT_FILES_DIRECTORY, path);
+    const char *directory = is_directory(subdir) ? subdir : path;
     size_t given = v->heads_n;
     int head = read_heads(v, arena_printf(&v->mem, "%s/" AUDIT_FILES_HEAD, directory));
     bool has_head = head == KITH_DONE && v->heads_n > given;
@@ -135,18 +135,18 @@ static int verify_export(struct audit_verifier *v, const char *path)
 
     if (!file)
         return kith_failed("cannot read %s: %s", path, strerror(errno));
-    v->mixed = true;
+    v->multi_host = true;
     for (size_t got = 1; got > 0;) {
         buf_reserve(&text, AUDIT_FILES_PAGE);
         text.len += got = fread(text.data + text.len, 1, AUDIT_FILES_PAGE, file);
-        size_t whole = text.len;
+        size_t complete_len = text.len;
 
-        while (got && whole && text.data[whole - 1] != '\n')
-            whole--;
-        if (text.len - whole > AUDIT_LINE_MAX)
-            whole = text.len;
-        audit_verifier_add_lines(v, bytes_of(text.data, whole));
-        memmove(text.data, text.data + whole, text.len -= whole);
+        while (got && complete_len && text.data[complete_len - 1] != '\n')
+            complete_len--;
+        if (text.len - complete_len > AUDIT_LINE_MAX)
+            complete_len = text.len;
+        audit_verifier_add_lines(v, bytes_of(text.data, complete_len));
+        memmove(text.data, text.data + complete_len, text.len -= complete_len);
     }
     int status =
         ferror(file) ? kith_failed("cannot read %s: %s", path, strerror(errno))
@@ -181,12 +181,12 @@ int audit_verify_path(struct audit_verifier *v, const char *path, const char *he
         return kith_failed("%s has no heads: save them again with `kith audit heads`", heads_path);
     if (status == KITH_DONE)
         status = is_directory(path) ? verify_directory(v, path) : verify_export(v, path);
-    if (status == KITH_DONE && v->mixed)
+    if (status == KITH_DONE && v->multi_host)
         audit_verifier_add_missing(v);
     if (status == KITH_DONE && !heads_path)
         kith_progress(
             "without the heads that other hosts hold (`kith audit heads`), a log that was "
             "%s cannot be detected",
-            v->mixed ? "truncated or rewritten" : "rewritten and signed again");
+            v->multi_host ? "truncated or rewritten" : "rewritten and signed again");
     return status;
 }

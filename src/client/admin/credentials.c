@@ -54,8 +54,8 @@ void credentials_issue_token(struct buf *out, const struct cluster_keys *keys,
     struct sign_pair issuer, latest;
     struct curve_pair ring;
 
-    keys_sign_pair(&issuer, &keys->issuer_seed);
-    keys_sign_pair(&latest, &keys->latest_issuer_seed);
+    keys_make_sign_pair(&issuer, &keys->issuer_seed);
+    keys_make_sign_pair(&latest, &keys->latest_issuer_seed);
     keys_curve_pair_from_secret(&ring,
                                 keys->rotations_n ? &keys->latest_ring_secret : &keys->ring_secret);
     request.issuer = &issuer;
@@ -120,7 +120,7 @@ static void print_new_key(struct buf *out, const struct token *token, const stru
     struct sign_pair pair;
     struct buf certificate = {0};
 
-    keys_sign_pair(&pair, &who.seed);
+    keys_make_sign_pair(&pair, &who.seed);
     certificate_make(&certificate, token, grant,
                      &(struct certificate_subject){
                          .id = who.id, .pair = &pair, .name = name, .issued_ms = who.made_ms});

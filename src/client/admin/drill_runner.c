@@ -5,9 +5,9 @@
 
 #include <string.h>
 
-#define STEP_MS   300000 /* the default timeout of a step */
-#define VOLUME_MS 12000  /* longer than the host waits for a majority */
-#define WAITING   (-1)
+#define STEP_TIMEOUT_MS   300000 /* the default timeout of a step */
+#define VOLUME_TIMEOUT_MS 12000  /* longer than the host waits for a majority */
+#define WAITING           (-1)
 
 static int change_service(struct drill_runner *d, struct bytes service, enum command_kind kind)
 {
@@ -64,14 +64,14 @@ static int remove_scratch(struct drill_runner *d)
 
         if (bytes_starts(request.name, prefix) && all->volumes[i].state != VOLUME_STATE_REMOVING)
             (void)connection_request_long(d->conn, WIRE_CHANGE_VOLUME, &request, WIRE_DONE,
-                                          VOLUME_MS, &status);
+                                          VOLUME_TIMEOUT_MS, &status);
     }
     return status;
 }
 
 /* ---- conditions: each returns an exit status, or WAITING ---- */
 
-static int is_settled(struct drill_runner *d, uint32_t instances)
+static int poll_rollout(struct drill_runner *d, uint32_t instances)
 {
     int status;
     const struct rollout *r = connection_request(
@@ -79,19 +79,19 @@ static int is_settled(struct drill_runner *d, uint32_t instances)
 
     if (!r)
         return status;
-    d->waits = arena_str(d->conn->mem, r->waits);
+    d->wait_reason = arena_str(d->conn->mem, r->waits);
     /* `well` is the number of healthy instances. */
     return r->settled && r->wanted == instances && r->well == instances ? KITH_DONE : WAITING;
 }
 
-static int is_stopped(struct drill_runner *d)
+static int poll_stopped(struct drill_runner *d)
 {
-    return is_settled(d, 0);
+    return poll_rollout(d, 0);
 }
 
-static int is_healthy(struct drill_runner *d)
+static int poll_healthy(struct drill_runner *d)
 {
-    return is_settled(d, 1);
+    return poll_rollout(d, 1);
 }
 
 static const struct backup_list *get_backups(struct drill_runner *d, int *ret_status)
@@ -100,17 +100,17 @@ static const struct backup_list *get_backups(struct drill_runner *d, int *ret_st
                               WIRE_BACKUP_LIST, ret_status);
 }
 
-static int has_storage(struct drill_runner *d)
+static int poll_storage(struct drill_runner *d)
 {
     int status;
     const struct backup_list *all = get_backups(d, &status);
 
     if (!all || all->backups_n)
         return status;
-    return is_healthy(d) > 0 ? KITH_FAILED : WAITING;
+    return poll_healthy(d) > 0 ? KITH_FAILED : WAITING;
 }
 
-static int is_restored(struct drill_runner *d)
+static int poll_restored(struct drill_runner *d)
 {
     int status;
     const struct backup_list *all = get_backups(d, &status);
@@ -122,7 +122,7 @@ static int is_restored(struct drill_runner *d)
     if (!all->backups_n || info->state == BACKUP_STATE_UNAVAILABLE)
         return kith_failed("the drill failed: the host of the scratch instance is down");
     if (!ulid_equal(&info->request, &d->restore.id))
-        return clock_now_us() < d->requested_us + BACKUP_ACCEPT_MS * KITH_MS
+        return clock_now_us() < d->requested_us + BACKUP_REQUEST_TTL_MS * KITH_MS
                    ? WAITING
                    : kith_failed("the drill failed: its host did not accept the restore");
     if (info->outcome == BACKUP_OUTCOME_FAILED)
@@ -139,18 +139,18 @@ static int is_restored(struct drill_runner *d)
 static int await_condition(struct drill_runner *d, int (*condition)(struct drill_runner *),
                            const char *failure)
 {
-    kith_time until_us = clock_now_us() + connection_timeout_ms(d->conn, STEP_MS) * KITH_MS;
+    kith_time until_us = clock_now_us() + connection_timeout_ms(d->conn, STEP_TIMEOUT_MS) * KITH_MS;
 
     for (; !*d->interrupted; connection_pause()) {
         arena_reset(d->conn->mem);
-        d->waits = "";
+        d->wait_reason = "";
         int status = condition(d);
 
         if (status != WAITING)
             return status;
         if (failure && clock_now_us() >= until_us)
-            return kith_failed("the drill failed: %s%s%s", failure, *d->waits ? ": " : "",
-                               d->waits);
+            return kith_failed("the drill failed: %s%s%s", failure, *d->wait_reason ? ": " : "",
+                               d->wait_reason);
     }
     return kith_failed("the drill was interrupted");
 }
@@ -167,19 +167,19 @@ static int restore_and_start(struct drill_runner *d)
     if (!connection_request(d->conn, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         return status;
     kith_progress("created the scratch service " BYTES_FMT, BYTES_ARG(d->scratch.name));
-    if ((status = await_condition(d, has_storage, "the scratch instance has not started")) ||
+    if ((status = await_condition(d, poll_storage, "the scratch instance has not started")) ||
         (status = change_service(d, d->scratch.name, COMMAND_KIND_STOP)) ||
-        (status = await_condition(d, is_stopped, "the scratch instance has not stopped")))
+        (status = await_condition(d, poll_stopped, "the scratch instance has not stopped")))
         return status;
     d->requested_us = clock_now_us();
     if (!connection_request(d->conn, WIRE_RESTORE_BACKUP, &d->restore, WIRE_DONE, &status) ||
-        (status = await_condition(d, is_restored, /* failure= */ NULL)))
+        (status = await_condition(d, poll_restored, /* failure= */ NULL)))
         return status;
     kith_progress("%s; starting the scratch instance", d->restored);
     status = change_service(d, d->scratch.name, COMMAND_KIND_START);
     return status
                ? status
-               : await_condition(d, is_healthy, "it has not become healthy on the restored data");
+               : await_condition(d, poll_healthy, "it has not become healthy on the restored data");
 }
 
 /* Creating the scratch volumes needs a majority of the voters. */
@@ -216,9 +216,10 @@ int drill_runner_prepare(struct drill_runner *d)
                            BYTES_ARG(d->restore.service));
     wire_copy(&d->mem, &service_spec_struct, original, found->services[0].spec);
     original->name = d->origin = arena_bytes(&d->mem, found->services[0].name);
-    const char *why = !original->backup && !d->restore.from.len
-                          ? "it has no backups"
-                          : restore_drill_spec(&d->scratch, original, &d->restore.id, &d->mem);
+    const char *why =
+        !original->backup && !d->restore.from.len
+            ? "it has no backups"
+            : restore_drill_build_spec(&d->scratch, original, &d->restore.id, &d->mem);
 
     if (why)
         return kith_failed("cannot drill " BYTES_FMT ": %s", BYTES_ARG(d->origin), why);
@@ -232,7 +233,7 @@ int drill_runner_run(struct drill_runner *d, const char **ret_summary)
 {
     const struct service_spec *spec = &d->scratch;
 
-    d->conn->has_changed = true;
+    d->conn->change_accepted = true;
     int status = restore_and_start(d);
 
     if (status != KITH_DONE)

@@ -20,10 +20,10 @@ struct drill_runner {
     const volatile sig_atomic_t *interrupted; /* a nonzero value aborts any wait */
 
     struct service_spec scratch;
-    struct bytes origin;    /* the service that is tested */
-    kith_time requested_us; /* when the restore was requested */
-    const char *restored;   /* describes the restored snapshot */
-    const char *waits;      /* what the scratch service waits for, in conn->mem */
+    struct bytes origin;     /* the service that is tested */
+    kith_time requested_us;  /* when the restore was requested */
+    const char *restored;    /* describes the restored snapshot */
+    const char *wait_reason; /* what the scratch service waits for, in conn->mem */
     struct arena mem;
 };
 

@@ -25,7 +25,7 @@ const struct history_values *history_query_host(struct connection *conn, struct 
     return connection_query(conn, WIRE_GET_HISTORY, &query, WIRE_HISTORY_VALUES, timeout_ms);
 }
 
-struct history_selector history_query_selector(const char *subject, const char *metric,
+struct history_selector history_parse_selector(const char *subject, const char *metric,
                                                struct arena *mem)
 {
     const char *slash = metric ? strchr(subject, '/') : NULL;
@@ -38,7 +38,7 @@ struct history_selector history_query_selector(const char *subject, const char *
         .metric = metric};
 }
 
-static struct get_history query_of(const struct search *s, const char *series)
+static struct get_history make_query(const struct search *s, const char *series)
 {
     struct bytes *name = arena_alloc(s->conn->mem, sizeof(*name));
     struct get_history query = s->query;
@@ -57,7 +57,7 @@ static void add_response(struct search *s, const struct history_values *response
 
 static void search_host(struct search *s, const char *host, const char *series)
 {
-    struct get_history query = query_of(s, series);
+    struct get_history query = make_query(s, series);
 
     query.node = bytes_str(host);
     add_response(
@@ -99,7 +99,7 @@ static void search_other_hosts(struct search *s, const struct instances *list, c
 
         if (m->state == MEMBER_STATE_ALIVE &&
             !is_among_hosts(list->instances, list->instances_n, &m->id))
-            add_response(s, history_query_host(s->conn, query_of(s, series), &m->id, timeout_ms));
+            add_response(s, history_query_host(s->conn, make_query(s, series), &m->id, timeout_ms));
     }
 }
 

@@ -17,7 +17,7 @@ struct history_selector {
 };
 
 /* Parses SUBJECT[/SLOT] and METRIC. */
-struct history_selector history_query_selector(const char *subject, const char *metric,
+struct history_selector history_parse_selector(const char *subject, const char *metric,
                                                struct arena *mem);
 
 /*

@@ -23,9 +23,9 @@
 /* The package creates this user, so that services do not share `nobody` with other programs. */
 #define SERVICE_USER "kith"
 
-#define TOKEN_BEGIN "-----BEGIN KITH TOKEN-----\n"
-#define TOKEN_END   "\n-----END KITH TOKEN-----\n"
-#define READY_US    (15 * KITH_SEC) /* for the daemon to respond */
+#define TOKEN_BEGIN      "-----BEGIN KITH TOKEN-----\n"
+#define TOKEN_END        "\n-----END KITH TOKEN-----\n"
+#define READY_TIMEOUT_US (15 * KITH_SEC) /* for the daemon to respond */
 
 /* ---- the token on a command line: one word ---- */
 
@@ -129,7 +129,7 @@ static int run_program(const char *const *argv)
 {
     int status = spawn_run(&(struct spawn_plan){.argv = argv}).status;
 
-    return WIFEXITED(status) ? WEXITSTATUS(status) : SPAWN_ABSENT;
+    return WIFEXITED(status) ? WEXITSTATUS(status) : SPAWN_EXEC_FAILED;
 }
 
 /* Searches this program's directory, then ../sbin, and falls back to $PATH. */
@@ -166,7 +166,7 @@ static void start_detached(const char *program)
             .program = program,
             .fds = {SPAWN_NULL, log, log},
             .fds_n = 3,
-            .defaults = SPAWN_SIGNAL(SIGPIPE)};
+            .reset_signals = SPAWN_SIGNAL(SIGPIPE)};
         pid_t kithd;
 
         (void)spawn_start(&kithd, &plan);
@@ -179,18 +179,19 @@ static void start_detached(const char *program)
         (void)spawn_wait(pid);
 }
 
-/* Waits until `members` hosts are alive, for at most READY_US. Returns the daemon's latest response, or NULL. */
+/* Waits until `members` hosts are alive, for at most READY_TIMEOUT_US. Returns the daemon's latest response, or
+ * NULL. */
 static const struct info *wait_for_daemon(const struct host_setup *s, uint32_t members)
 {
     const struct get_info request = {0};
-    kith_time until_us = clock_now_us() + READY_US;
+    kith_time until_us = clock_now_us() + READY_TIMEOUT_US;
     const struct info *info = NULL;
 
     do {
-        struct conn_result a = connection_try(s->conn, WIRE_GET_INFO, &request, 1000);
+        struct conn_result res = connection_try(s->conn, WIRE_GET_INFO, &request, 1000);
 
-        if (a.result == KITH_CLIENT_OK && a.kind == WIRE_INFO)
-            info = a.response;
+        if (res.result == KITH_CLIENT_OK && res.kind == WIRE_INFO)
+            info = res.response;
         if (info && !ulid_is_zero(&info->cluster) && info->members_alive >= members)
             break;
         connection_close(s->conn);
@@ -288,7 +289,7 @@ static const char *choose_address(const struct host_setup *s)
 
     if (s->bind)
         return s->bind;
-    const char *addr = own_addr_only(s->conn->mem, &all);
+    const char *addr = own_addr_find_single(s->conn->mem, &all);
 
     if (!addr)
         kith_failed(
@@ -307,10 +308,10 @@ bool host_setup_is_done(void)
 static bool daemon_responds(const struct host_setup *s)
 {
     const struct get_info request = {0};
-    struct conn_result a = connection_try(s->conn, WIRE_GET_INFO, &request, 1000);
+    struct conn_result res = connection_try(s->conn, WIRE_GET_INFO, &request, 1000);
 
     connection_close(s->conn);
-    return a.result == KITH_CLIENT_OK;
+    return res.result == KITH_CLIENT_OK;
 }
 
 /* A host without the cluster keys cannot invite others, but its daemon may need to be started. */

@@ -26,7 +26,8 @@ static int replace_file(const char *path, struct buf *text, mode_t mode)
     return r ? kith_failed("cannot write %s: %s", path, strerror(-r)) : KITH_DONE;
 }
 
-static const char *path_of(const struct connection *conn, const char *file, struct arena *mem)
+static const char *make_operator_path(const struct connection *conn, const char *file,
+                                      struct arena *mem)
 {
     struct buf path = {0};
 
@@ -58,7 +59,7 @@ static bool read_own_key(struct own_key *ret, const struct connection *conn, str
 
     ret->path = conn->options.key_file;
     if (!ret->path)
-        ret->path = path_of(conn, OPERATOR_DIR_OPERATOR_FILE, mem);
+        ret->path = make_operator_path(conn, OPERATOR_DIR_OPERATOR_FILE, mem);
     keys_wipe(text.data, text.len);
     buf_deinit(&text);
     return found;
@@ -80,11 +81,11 @@ static int write_own_key(struct own_key *own, struct rotations chain)
 /* The ring key in the file identifies the chain of rotations that it has followed so far. */
 static int follow_rotations(struct own_key *own, struct rotations chain, const char *path)
 {
-    struct key32 had = rotation_at(chain, own->who.rotation).ring_public;
+    struct key32 chain_key = rotation_at(chain, own->who.rotation).ring_public;
 
     if (rotation_check(chain, (struct rotations){0}, &own->who.cluster, &own->grant.issuer) != 0 ||
         (own->who.rotation && chain.n >= own->who.rotation &&
-         !keys_equal(&had, &own->who.ring_public)))
+         !keys_equal(&chain_key, &own->who.ring_public)))
         return kith_failed("%s is not signed by the cluster that %s is for", path, own->path);
     if (chain.n <= own->who.rotation) {
         kith_progress("%s already has these keys, or newer ones", own->path);
@@ -136,10 +137,11 @@ static void add_rotation(struct cluster_keys *keys, struct arena *mem)
 
     for (uint32_t i = 0; i < keys->rotations_n; i++)
         all[i] = keys->rotations[i];
-    keys_sign_pair(&previous, keys->rotations_n ? &keys->latest_issuer_seed : &keys->issuer_seed);
+    keys_make_sign_pair(&previous,
+                        keys->rotations_n ? &keys->latest_issuer_seed : &keys->issuer_seed);
     identity_random(&keys->latest_issuer_seed, sizeof(keys->latest_issuer_seed));
     identity_random(&keys->latest_ring_secret, sizeof(keys->latest_ring_secret));
-    keys_sign_pair(&next, &keys->latest_issuer_seed);
+    keys_make_sign_pair(&next, &keys->latest_issuer_seed);
     keys_curve_pair_from_secret(&ring, &keys->latest_ring_secret);
     all[keys->rotations_n] = rotation_sign(&(struct rotation){.cluster = keys->cluster,
                                                               .number = keys->rotations_n + 1,
@@ -161,7 +163,7 @@ static int write_keys(const struct connection *conn, const struct cluster_keys *
     struct buf text = {0};
 
     credentials_print_cluster(&text, keys);
-    return replace_file(path_of(conn, OPERATOR_DIR_CLUSTER_FILE, mem), &text, 0600);
+    return replace_file(make_operator_path(conn, OPERATOR_DIR_CLUSTER_FILE, mem), &text, 0600);
 }
 
 static int write_notice(const struct connection *conn, const struct cluster_keys *keys,
@@ -175,7 +177,7 @@ static int write_notice(const struct connection *conn, const struct cluster_keys
                ulid_text(&keys->cluster).s);
     armor_write(&text, ROTATION_LABEL, buf_bytes(&encoded));
     buf_deinit(&encoded);
-    return replace_file(path_of(conn, NOTICE_FILE, mem), &text, 0644);
+    return replace_file(make_operator_path(conn, NOTICE_FILE, mem), &text, 0644);
 }
 
 /* Updates the operator's key file. The new issuer also endorses the key, because a key that has never been used
@@ -189,7 +191,7 @@ static int renew_own_key(const struct connection *conn, const struct cluster_key
     int status = KITH_DONE;
 
     if (read_own_key(&own, conn, mem) && ulid_equal(&own.who.cluster, &keys->cluster)) {
-        keys_sign_pair(&issuer, &keys->latest_issuer_seed);
+        keys_make_sign_pair(&issuer, &keys->latest_issuer_seed);
         keys_sign(endorsement, TOKEN_ENDORSE_CONTEXT, own.certificate.grant.body, &issuer);
         own.certificate.endorsement = bytes_of(endorsement, sizeof(endorsement));
         status = write_own_key(&own, rotations_of(keys));
@@ -253,7 +255,7 @@ static int rotate_keys(struct connection *conn, struct cluster_keys *keys,
             "the new keys are in the operator's directory, but the cluster may not have "
             "them: run `kith cluster rotate` again. If the host then refuses your key, run "
             "`kith key renew %s` first",
-            path_of(conn, NOTICE_FILE, mem));
+            make_operator_path(conn, NOTICE_FILE, mem));
         return status;
     }
     keys->unconfirmed = false;
@@ -274,7 +276,7 @@ int key_rotation_run(struct connection *conn, const char **ret_notice)
     status = operator_dir_read_cluster(conn, &keys);
     if (status == KITH_DONE)
         status = rotate_keys(conn, &keys, *peer, &mem);
-    *ret_notice = path_of(conn, NOTICE_FILE, conn->mem);
+    *ret_notice = make_operator_path(conn, NOTICE_FILE, conn->mem);
     keys_wipe(&keys, sizeof(keys));
     arena_deinit(&mem);
     return status;

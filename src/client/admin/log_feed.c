@@ -14,16 +14,16 @@ static const struct logs *request_from_host(struct connection *conn, struct log_
                                             const struct get_logs *request)
 {
     int status;
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, WIRE_GET_LOGS, request, connection_timeout_ms(conn, CONN_TIMEOUT_MS));
-    const struct failed *refusal = !a.result && a.kind == WIRE_FAILED ? a.response : NULL;
+    const struct failed *refusal = !res.result && res.kind == WIRE_FAILED ? res.response : NULL;
 
-    if (!a.result && a.kind == WIRE_LOGS)
-        return a.response;
+    if (!res.result && res.kind == WIRE_LOGS)
+        return res.response;
     f->bad_query = refusal && refusal->code == FAIL_CODE_BAD_REQUEST;
     if (f->failed || f->quiet)
         return NULL;
-    if (a.result == KITH_CLIENT_TIMEOUT) {
+    if (res.result == KITH_CLIENT_TIMEOUT) {
         (void)kith_failed_with("timeout",
                                BYTES_FMT " did not respond in time to a request for output",
                                BYTES_ARG(f->host.len ? f->host : bytes_str("the host")));
@@ -68,17 +68,17 @@ static const struct logs *request_page(struct connection *conn, struct log_feed 
 
 /* Splits the raw bytes from an earlier release into records. Such a release skips expired output silently, so the
  * gap record is added here. */
-static struct log_page page_of_bytes(const struct log_feed *f, const struct logs *response,
-                                     struct arena *mem)
+static struct log_page parse_legacy_page(const struct log_feed *f, const struct logs *response,
+                                         struct arena *mem)
 {
     struct buf records = {0};
     struct log_record r = {.offset = response->offset};
 
-    if (f->query.exact && response->offset > f->next) {
-        struct log_record gap = {.offset = f->next,
+    if (f->query.exact && response->offset > f->next_offset) {
+        struct log_record gap = {.offset = f->next_offset,
                                  .stream = LOG_STREAM_KITH,
                                  .gap = LOG_GAP_EXPIRED,
-                                 .gap_bytes = response->offset - f->next};
+                                 .gap_bytes = response->offset - f->next_offset};
 
         buf_append(&records, &gap, sizeof(gap));
     }
@@ -115,13 +115,13 @@ void log_feed_rewind(struct connection *conn, struct log_feed *f, uint64_t lines
         if (!response)
             return;
         struct log_page page =
-            response->page ? *response->page : page_of_bytes(f, response, conn->mem);
+            response->page ? *response->page : parse_legacy_page(f, response, conn->mem);
 
-        f->next = response->next;
+        f->next_offset = response->next;
         for (uint32_t i = page.records_n; i-- > 0 && lines > 0; lines -= !page.records[i].gap)
-            f->next = page.records[i].offset;
+            f->next_offset = page.records[i].offset;
         if (lines > 0)
-            f->next = response->offset;
+            f->next_offset = response->offset;
         request.offset = response->offset;
         more = lines > 0 && response->page && page.more;
         if (lines > 0 && !response->page && response->offset > 0 && !request.since_ms)
@@ -137,17 +137,18 @@ bool log_feed_fetch(struct connection *conn, struct log_feed *f)
     struct get_logs request = f->request;
 
     request.query = &f->query;
-    request.offset = f->next;
-    if (f->query.exact && !f->next && !request.since_ms)
+    request.offset = f->next_offset;
+    if (f->query.exact && !f->next_offset && !request.since_ms)
         request.since_ms = 1; /* how an earlier release is asked for offset 0 */
     const struct logs *response = request_page(conn, f, request);
 
     arena_reset(&f->mem);
-    f->count = f->at = 0;
+    f->count = f->cursor = 0;
     f->more = false;
     if (!response)
         return false;
-    struct log_page page = response->page ? *response->page : page_of_bytes(f, response, conn->mem);
+    struct log_page page =
+        response->page ? *response->page : parse_legacy_page(f, response, conn->mem);
     struct log_record *records = arena_array(&f->mem, page.records_n, sizeof(*records));
 
     for (; f->count < page.records_n; f->count++) {
@@ -155,9 +156,9 @@ bool log_feed_fetch(struct connection *conn, struct log_feed *f)
         records[f->count].text = arena_bytes(&f->mem, records[f->count].text);
     }
     f->records = records;
-    f->end = f->end ? f->end : page.end;
+    f->end_offset = f->end_offset ? f->end_offset : page.end;
     f->more = page.more;
-    f->next = response->next;
+    f->next_offset = response->next;
     f->query.exact = true;
     return true;
 }

@@ -15,9 +15,9 @@ struct log_feed {
     bool quiet; /* report no failed requests; by default the first of a series is reported */
 
     const struct log_record *records; /* the current page */
-    uint32_t count, at;               /* `cursor` is the caller's index into `records` */
-    uint64_t next;                    /* the offset after the page */
-    uint64_t end;                     /* the log's end offset at the first response */
+    uint32_t count, cursor;           /* `cursor` is the caller's index into `records` */
+    uint64_t next_offset;             /* the offset after the page */
+    uint64_t end_offset;              /* the log's end offset at the first response */
     bool more;                        /* further output can be fetched now */
     bool failed;                      /* the latest request has failed */
     bool bad_query;                   /* the failure was an invalid query */

@@ -68,7 +68,7 @@ static json_t *json_of_text(struct bytes text)
 
 static void print_json(struct printer *p, const struct log_source *s, const struct log_record *r)
 {
-    json_t *object = view_log_json(r);
+    json_t *object = view_log_to_json(r);
 
     json_object_set_new(object, "service", json_of_text(s->info.service));
     json_object_set_new(object, "slot", json_of_text(s->info.slot));
@@ -92,7 +92,7 @@ static void warn_of_gap(struct printer *p, const struct log_source *s, const str
         print_label(&text, p, s);
         buf_str(&text, ": ");
     }
-    view_log_gap(&text, gap);
+    view_log_describe_gap(&text, gap);
     kith_progress("warning: %s", buf_cstr(&text));
     buf_deinit(&text);
 }
@@ -146,7 +146,7 @@ static void fetch_page(struct printer *p, struct log_source *s)
         return;
     if (s->starts_mid_line && s->feed.count > 1 && s->feed.records[0].offset > 0 &&
         !s->feed.records[0].gap)
-        s->feed.at++;
+        s->feed.cursor++;
     s->starts_mid_line = false;
     if (s->feed.untimed && !was_untimed && (p->options.timestamps || p->options.as_json))
         kith_progress("warning: the host of %s runs a release without timestamps: upgrade it",
@@ -159,9 +159,10 @@ static const struct log_record *peek_record(struct printer *p, struct log_source
 {
     struct log_feed *f = &s->feed;
 
-    while (fetch_more && f->at == f->count && f->more && f->next < f->end && p->status == KITH_DONE)
+    while (fetch_more && f->cursor == f->count && f->more && f->next_offset < f->end_offset &&
+           p->status == KITH_DONE)
         fetch_page(p, s);
-    return f->at < f->count && p->status == KITH_DONE ? &f->records[f->at] : NULL;
+    return f->cursor < f->count && p->status == KITH_DONE ? &f->records[f->cursor] : NULL;
 }
 
 /* Prints the current pages in time order. With `fetch_more`, continues with the following pages. */
@@ -184,7 +185,8 @@ static void merge_pages(struct printer *p, bool fetch_more)
             break;
         struct log_source *s = &p->sources.items[earliest];
 
-        for (; (r = peek_record(p, s, fetch_more)) != NULL && r->time_ms <= second_ms; s->feed.at++)
+        for (; (r = peek_record(p, s, fetch_more)) != NULL && r->time_ms <= second_ms;
+             s->feed.cursor++)
             print_record(p, earliest, r);
     }
     flush_output(p);
@@ -222,21 +224,21 @@ static bool all_failed(const struct log_sources *s)
 static void follow_sources(struct printer *p)
 {
     struct log_sources *all = &p->sources;
-    kith_time searched_us = clock_now_us();
+    kith_time scanned_us = clock_now_us();
 
     while (p->status == KITH_DONE && (all->has_services || (all->count && !all_failed(all)))) {
-        bool searches = clock_now_us() - searched_us > RESCAN_INTERVAL, more = false;
+        bool rescan = clock_now_us() - scanned_us > RESCAN_INTERVAL, more = false;
         size_t known = all->count;
 
-        if (searches && all->has_services)
+        if (rescan && all->has_services)
             log_sources_update(p->conn, all);
-        searched_us = searches ? clock_now_us() : searched_us;
+        scanned_us = rescan ? clock_now_us() : scanned_us;
         for (size_t i = 0; i < all->count; i++) {
             struct log_source *s = &all->items[i];
 
             if (i >= known)
                 start_source(p, s, /* from_start= */ true);
-            else if (searches || s->feed.more || !(s->feed.failed || s->exited))
+            else if (rescan || s->feed.more || !(s->feed.failed || s->exited))
                 fetch_page(p, s);
             more |= s->feed.more;
         }
@@ -268,7 +270,7 @@ static int print_logs(struct printer *p)
 
         unknown |= s->unresolved && s->feed.failed;
         all->incomplete |= s->feed.failed;
-        if (s->feed.next == 0 && !s->feed.failed && s->pending_reason.len)
+        if (s->feed.next_offset == 0 && !s->feed.failed && s->pending_reason.len)
             kith_progress("kith: %s has printed nothing: " BYTES_FMT,
                           ulid_text(&s->info.instance).s, BYTES_ARG(s->pending_reason));
     }

@@ -9,9 +9,9 @@
 
 /* ---- waiting ---- */
 
-static bool has_exited(const struct conn_result *a)
+static bool has_exited(const struct conn_result *res)
 {
-    return a->result == KITH_CLIENT_UNREACHABLE;
+    return res->result == KITH_CLIENT_UNREACHABLE;
 }
 
 static bool may_have_process(const struct instance_info *i)
@@ -20,7 +20,7 @@ static bool may_have_process(const struct instance_info *i)
            i->state == INSTANCE_STATE_UNHEALTHY || i->state == INSTANCE_STATE_STOPPING;
 }
 
-static bool on_live_host(const struct instance_info *i)
+static bool is_on_live_host(const struct instance_info *i)
 {
     return i->node_state != MEMBER_STATE_DEAD && i->node_state != MEMBER_STATE_LEFT;
 }
@@ -35,7 +35,7 @@ static size_t describe_remaining(struct buf *out, const struct instances *all)
     for (uint32_t i = 0; i < all->instances_n; i++) {
         const struct instance_info *item = &all->instances[i];
 
-        if (!may_have_process(item) || !on_live_host(item))
+        if (!may_have_process(item) || !is_on_live_host(item))
             continue;
         n++;
         if (bytes_equal(last, item->service))
@@ -59,14 +59,14 @@ int shutdown_await_services(struct connection *conn, kith_time deadline_us)
     int status = KITH_DONE;
 
     for (;;) {
-        struct conn_result a =
+        struct conn_result res =
             connection_try(conn, WIRE_GET_INSTANCES, &(struct get_instances){0}, QUERY_TIMEOUT_MS);
 
-        if (has_exited(&a))
+        if (has_exited(&res))
             break;
         buf_reset(&line);
-        if (a.result == KITH_CLIENT_OK && a.kind == WIRE_INSTANCES &&
-            describe_remaining(&line, a.response) == 0) {
+        if (res.result == KITH_CLIENT_OK && res.kind == WIRE_INSTANCES &&
+            describe_remaining(&line, res.response) == 0) {
             kith_progress("%s", buf_cstr(&line));
             break;
         }
@@ -93,10 +93,10 @@ int shutdown_await_services(struct connection *conn, kith_time deadline_us)
 int shutdown_await_daemon(struct connection *conn, kith_time deadline_us)
 {
     for (;;) {
-        struct conn_result a =
+        struct conn_result res =
             connection_try(conn, WIRE_GET_INFO, &(struct get_info){0}, QUERY_TIMEOUT_MS);
 
-        if (has_exited(&a))
+        if (has_exited(&res))
             return KITH_DONE;
         if (clock_now_us() >= deadline_us)
             return kith_failed(

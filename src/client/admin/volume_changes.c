@@ -119,10 +119,11 @@ int volume_move(struct connection *conn, struct change_volume request)
 {
     struct buf note = {0};
     int status = request_change(conn, request);
-    const struct volume_info *now =
+    const struct volume_info *current =
         status == KITH_DONE ? volume_find(conn, request.name, &status) : NULL;
-    bool stays = now && request.action == VOLUME_ACTION_MOVE &&
-                 now->state != VOLUME_STATE_STARTING && bytes_equal(now->host, request.host);
+    bool stays = current && request.action == VOLUME_ACTION_MOVE &&
+                 current->state != VOLUME_STATE_STARTING &&
+                 bytes_equal(current->host, request.host);
 
     if (status == KITH_DONE && !stays)
         status = await_ready(conn, request.name, &note);
@@ -137,15 +138,15 @@ static int change_by_force(struct connection *conn, struct change_volume request
     int status = KITH_DONE;
 
     request.id = connection_new_id();
-    struct conn_result a = connection_try(conn, WIRE_CHANGE_VOLUME, &request,
-                                          connection_timeout_ms(conn, CHANGE_TIMEOUT_MS));
+    struct conn_result res = connection_try(conn, WIRE_CHANGE_VOLUME, &request,
+                                            connection_timeout_ms(conn, CHANGE_TIMEOUT_MS));
 
-    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_DONE) {
-        kith_progress(BYTES_FMT, BYTES_ARG(((const struct done *)a.response)->text));
+    if (res.result == KITH_CLIENT_OK && res.kind == WIRE_DONE) {
+        kith_progress(BYTES_FMT, BYTES_ARG(((const struct done *)res.response)->text));
         return KITH_DONE;
     }
-    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED &&
-        ((const struct failed *)a.response)->code == FAIL_CODE_NO_MAJORITY) {
+    if (res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED &&
+        ((const struct failed *)res.response)->code == FAIL_CODE_NO_MAJORITY) {
         const struct done *done = connection_request(
             conn, WIRE_RESET_VOTERS, &(struct reset_voters){.force = true}, WIRE_DONE, &status);
 

@@ -99,7 +99,7 @@ enum kith_client_result connection_open(struct connection *conn, int timeout_ms)
     enum kith_client_result r = open_any(conn, timeout_ms);
     struct ulid trace = traceparent_id(bytes_str(connection_trace().s));
 
-    client_trace(conn->client, &trace);
+    client_set_trace(conn->client, &trace);
     return r;
 }
 

@@ -46,7 +46,7 @@ struct connection {
 
     /* NULL before the first request. After a failure, it holds the error message. */
     struct kith_client *client;
-    bool has_changed;            /* a host has accepted a change */
+    bool change_accepted;        /* a host has accepted a change */
     bool is_broken;              /* the next request connects again */
     struct ssh_tunnel *tunnel;   /* carries the client, for an ssh:// address */
     struct ssh_target *ssh_host; /* of the latest attempt, if that used ssh; in ssh_mem */
@@ -119,7 +119,7 @@ void connection_send(struct connection *conn, enum wire_kind kind, const void *m
 struct conn_result connection_receive(struct connection *conn, kith_time until_us);
 
 /* Whether the response is a temporary refusal, so that the request can be repeated. */
-bool conn_result_is_busy(const struct conn_result *a);
+bool conn_result_is_busy(const struct conn_result *res);
 
 /* Sleeps for the interval between two retries or polls: 300 ms. */
 void connection_pause(void);

@@ -127,18 +127,19 @@ static void drop_input(struct exec_client *c, uint64_t acked)
 static const struct exec_said *request_with_retry(struct exec_client *c, int *ret_status)
 {
     kith_time until_us = clock_now_us() + RETRY_PERIOD_US;
-    struct conn_result a;
+    struct conn_result res;
 
     do {
-        a = connection_try(c->conn, WIRE_EXEC, &c->request, (int)(WAIT_LONG_MS + CONN_TIMEOUT_MS));
-        if (a.result == KITH_CLIENT_OK && a.kind == WIRE_EXEC_SAID)
-            return a.response;
-        if (a.result == KITH_CLIENT_OK)
+        res =
+            connection_try(c->conn, WIRE_EXEC, &c->request, (int)(WAIT_LONG_MS + CONN_TIMEOUT_MS));
+        if (res.result == KITH_CLIENT_OK && res.kind == WIRE_EXEC_SAID)
+            return res.response;
+        if (res.result == KITH_CLIENT_OK)
             break;
         connection_pause();
     } while (!interrupted && clock_now_us() < until_us);
     const struct failed *failed =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.response : NULL;
+        res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED ? res.response : NULL;
 
     *ret_status = failed ? kith_failed(BYTES_FMT, BYTES_ARG(failed->text))
                          : kith_failed("the host does not respond");
@@ -219,12 +220,12 @@ int exec_interactive(struct connection *conn, const char *instance, const char *
 static bool try_attach(struct exec_client *c)
 {
     arena_reset(c->conn->mem);
-    struct conn_result a = connection_try(c->conn, WIRE_EXEC, &c->request, CONN_TIMEOUT_MS);
+    struct conn_result res = connection_try(c->conn, WIRE_EXEC, &c->request, CONN_TIMEOUT_MS);
 
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_EXEC_SAID;
+    return res.result == KITH_CLIENT_OK && res.kind == WIRE_EXEC_SAID;
 }
 
-int exec_attach(struct connection *conn, const char *instance, exec_waiting *waiting, void *arg)
+int exec_attach(struct connection *conn, const char *instance, exec_wait_fn *waiting, void *arg)
 {
     struct exec_client *c = mem_alloc(sizeof(*c));
     int status = KITH_DONE;

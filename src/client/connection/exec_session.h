@@ -21,10 +21,10 @@ int exec_piped(struct connection *conn, const char *instance, const char *const 
                int out_fd);
 
 /* Returns KITH_DONE to continue waiting for the container, or the status for exec_attach() to return. */
-typedef int exec_waiting(void *arg);
+typedef int exec_wait_fn(void *arg);
 
 /* Attaches standard input and output, or the terminal, to a container that waits for them, until it exits. */
-int exec_attach(struct connection *conn, const char *instance, exec_waiting *waiting, void *arg);
+int exec_attach(struct connection *conn, const char *instance, exec_wait_fn *waiting, void *arg);
 
 /* Connects standard input and output to a TCP port of the instance. It handles SIGINT and SIGTERM. */
 int exec_connect(struct connection *conn, const char *instance, uint16_t port);

@@ -32,8 +32,8 @@ const struct older_daemon *older_daemon_find(struct connection *conn, int timeou
     return NULL;
 }
 
-static const char *ignored_at(uint32_t feature, enum wire_kind kind, const void *request,
-                              struct arena *mem)
+static const char *find_unsupported(uint32_t feature, enum wire_kind kind, const void *request,
+                                    struct arena *mem)
 {
     const struct apply *apply = kind == WIRE_APPLY ? request : NULL;
     const struct change *change = kind == WIRE_CHANGE ? request : NULL;
@@ -51,12 +51,13 @@ static const char *ignored_at(uint32_t feature, enum wire_kind kind, const void 
     return ret;
 }
 
-const char *older_daemon_ignores(struct connection *conn, enum wire_kind kind, const void *request,
-                                 int timeout_ms)
+const char *older_daemon_check_request(struct connection *conn, enum wire_kind kind,
+                                       const void *request, int timeout_ms)
 {
-    const struct older_daemon *older = ignored_at(releases[0].feature, kind, request, conn->mem)
-                                           ? older_daemon_find(conn, timeout_ms)
-                                           : NULL;
+    const struct older_daemon *older =
+        find_unsupported(releases[0].feature, kind, request, conn->mem)
+            ? older_daemon_find(conn, timeout_ms)
+            : NULL;
 
-    return older ? ignored_at(older->feature, kind, request, conn->mem) : NULL;
+    return older ? find_unsupported(older->feature, kind, request, conn->mem) : NULL;
 }

@@ -14,7 +14,7 @@ const struct older_daemon *older_daemon_find(struct connection *conn, int timeou
 
 /* If the connected daemon would ignore part of the request, returns a phrase such as "do not support X". Otherwise
  * returns NULL. */
-const char *older_daemon_ignores(struct connection *conn, enum wire_kind kind, const void *request,
-                                 int timeout_ms);
+const char *older_daemon_check_request(struct connection *conn, enum wire_kind kind,
+                                       const void *request, int timeout_ms);
 
 #endif

@@ -150,7 +150,7 @@ struct stream {
     struct bytes patterns[SUBSCRIBE_PATTERNS_MAX_ITEMS];
     uint64_t received, acked; /* message counts */
     uint64_t dropped;
-    uint64_t left; /* messages still to deliver; 0 for no limit */
+    uint64_t remaining; /* messages still to deliver; 0 for no limit */
     bool ended;
 };
 
@@ -158,12 +158,12 @@ static int deliver_messages(struct stream *s, const struct delivery *d)
 {
     struct delivery wanted = *d;
 
-    if (s->left > 0 && wanted.messages_n >= s->left) {
-        wanted.messages_n = (uint32_t)s->left;
+    if (s->remaining > 0 && wanted.messages_n >= s->remaining) {
+        wanted.messages_n = (uint32_t)s->remaining;
         s->ended = true;
     }
-    if (s->left > 0)
-        s->left -= wanted.messages_n;
+    if (s->remaining > 0)
+        s->remaining -= wanted.messages_n;
     s->received += d->messages_n;
     if (d->dropped > s->dropped)
         kith_progress("kith: %llu messages were dropped because they were not read in time",
@@ -172,13 +172,13 @@ static int deliver_messages(struct stream *s, const struct delivery *d)
     return s->subscriber->deliver(s->subscriber->user, &wanted);
 }
 
-static int handle_frame(struct connection *conn, struct stream *s, const struct conn_result *a)
+static int handle_frame(struct connection *conn, struct stream *s, const struct conn_result *res)
 {
-    if (a->kind == WIRE_FAILED)
-        return kith_failed(BYTES_FMT, BYTES_ARG(((const struct failed *)a->response)->text));
-    if (a->kind != WIRE_DELIVERY)
+    if (res->kind == WIRE_FAILED)
+        return kith_failed(BYTES_FMT, BYTES_ARG(((const struct failed *)res->response)->text));
+    if (res->kind != WIRE_DELIVERY)
         return KITH_DONE; /* the response to a renewal */
-    const struct delivery *d = a->response;
+    const struct delivery *d = res->response;
 
     if (d->subscription != s->request.subscription)
         return KITH_DONE;
@@ -195,21 +195,21 @@ static int handle_frame(struct connection *conn, struct stream *s, const struct 
 /* The subscription and its counters are lost with the connection. Retries until a host accepts it again. */
 static int subscribe_again(struct connection *conn, struct stream *s, kith_time end_us)
 {
-    struct conn_result a = {0};
+    struct conn_result res = {0};
 
     kith_progress("kith: lost the connection to the host; reconnecting, and messages published "
                   "meanwhile are lost");
     while (clock_now_us() < end_us) {
         connection_close(conn);
         connection_pause();
-        a = connection_try(conn, WIRE_SUBSCRIBE, &s->request, LEASE_MS);
-        if (a.result == KITH_CLIENT_OK && a.kind == WIRE_SUBSCRIBED) {
+        res = connection_try(conn, WIRE_SUBSCRIBE, &s->request, LEASE_MS);
+        if (res.result == KITH_CLIENT_OK && res.kind == WIRE_SUBSCRIBED) {
             kith_progress("kith: subscribed again");
             s->received = s->acked = s->dropped = 0;
             return KITH_DONE;
         }
-        if (a.result != KITH_CLIENT_OK && a.result != KITH_CLIENT_UNREACHABLE &&
-            a.result != KITH_CLIENT_TIMEOUT)
+        if (res.result != KITH_CLIENT_OK && res.result != KITH_CLIENT_UNREACHABLE &&
+            res.result != KITH_CLIENT_TIMEOUT)
             return kith_failed("%s", kith_client_why(conn->client));
         arena_reset(conn->mem);
     }
@@ -218,9 +218,9 @@ static int subscribe_again(struct connection *conn, struct stream *s, kith_time 
 
 static int timeout_status(const struct stream *s)
 {
-    return s->left > 0 ? kith_failed("%llu of the messages did not arrive within the timeout",
-                                     (unsigned long long)s->left)
-                       : KITH_DONE;
+    return s->remaining > 0 ? kith_failed("%llu of the messages did not arrive within the timeout",
+                                          (unsigned long long)s->remaining)
+                            : KITH_DONE;
 }
 
 /* Runs until the count is reached, the timeout expires or an error occurs. */
@@ -233,13 +233,13 @@ static int receive_loop(struct connection *conn, struct stream *s)
     int status = KITH_DONE;
 
     while (status == KITH_DONE && !s->ended) {
-        struct conn_result a = connection_receive(conn, kith_time_min(renew_us, end_us));
+        struct conn_result res = connection_receive(conn, kith_time_min(renew_us, end_us));
 
-        if (a.result == KITH_CLIENT_OK)
-            status = handle_frame(conn, s, &a);
-        else if (a.result == KITH_CLIENT_UNREACHABLE)
+        if (res.result == KITH_CLIENT_OK)
+            status = handle_frame(conn, s, &res);
+        else if (res.result == KITH_CLIENT_UNREACHABLE)
             status = subscribe_again(conn, s, end_us);
-        else if (a.result != KITH_CLIENT_TIMEOUT)
+        else if (res.result != KITH_CLIENT_TIMEOUT)
             return kith_failed("%s", kith_client_why(conn->client));
         arena_reset(conn->mem);
         if (status == KITH_DONE && clock_now_us() >= end_us && !s->ended)
@@ -254,7 +254,7 @@ static int receive_loop(struct connection *conn, struct stream *s)
 
 int pubsub_subscribe(struct connection *conn, const struct pubsub_subscriber *subscriber)
 {
-    struct stream s = {.subscriber = subscriber, .left = subscriber->count};
+    struct stream s = {.subscriber = subscriber, .remaining = subscriber->count};
     int status;
 
     assert(subscriber->patterns_n <= SUBSCRIBE_PATTERNS_MAX_ITEMS);

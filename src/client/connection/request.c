@@ -18,7 +18,7 @@ void connection_pause(void)
 
 struct ulid connection_new_id(void)
 {
-    return identity_fresh_id(clock_wall_us() / KITH_MS);
+    return identity_new_id(clock_wall_us() / KITH_MS);
 }
 
 struct traceparent connection_trace(void)
@@ -33,7 +33,7 @@ int connection_timeout_ms(const struct connection *conn, int default_ms)
     return conn->options.has_timeout ? conn->options.timeout_ms : default_ms;
 }
 
-static struct conn_result failed_attempt(struct connection *conn, enum kith_client_result r)
+static struct conn_result record_failure(struct connection *conn, enum kith_client_result r)
 {
     conn->is_broken = r == KITH_CLIENT_UNREACHABLE && connection_is_indirect(conn);
     return (struct conn_result){.result = r};
@@ -64,22 +64,22 @@ struct conn_result connection_try(struct connection *conn, enum wire_kind kind, 
     enum kith_client_result r = connection_open(conn, timeout_ms);
 
     if (r)
-        return failed_attempt(conn, r);
+        return record_failure(conn, r);
     wire_encode(&payload, frame_kind(kind)->type, request);
     r = kith_client_request(conn->client, (uint16_t)kind, payload.data, payload.len, timeout_ms,
                             &response);
     buf_deinit(&payload);
     if (r)
-        return failed_attempt(conn, r);
+        return record_failure(conn, r);
     return decode_response(conn, &response);
 }
 
 const void *connection_query(struct connection *conn, enum wire_kind kind, const void *request,
                              enum wire_kind expected, int timeout_ms)
 {
-    struct conn_result a = connection_try(conn, kind, request, timeout_ms);
+    struct conn_result res = connection_try(conn, kind, request, timeout_ms);
 
-    return a.result == KITH_CLIENT_OK && a.kind == expected ? a.response : NULL;
+    return res.result == KITH_CLIENT_OK && res.kind == expected ? res.response : NULL;
 }
 
 void connection_send(struct connection *conn, enum wire_kind kind, const void *message)
@@ -100,24 +100,24 @@ struct conn_result connection_receive(struct connection *conn, kith_time until_u
     enum kith_client_result r = kith_client_next(conn->client, timeout_ms, &response);
 
     if (r)
-        return failed_attempt(conn, r);
+        return record_failure(conn, r);
     return decode_response(conn, &response);
 }
 
-bool conn_result_is_busy(const struct conn_result *a)
+bool conn_result_is_busy(const struct conn_result *res)
 {
-    const struct failed *f = a->response;
+    const struct failed *f = res->response;
 
-    return a->result == KITH_CLIENT_OK && a->kind == WIRE_FAILED &&
+    return res->result == KITH_CLIENT_OK && res->kind == WIRE_FAILED &&
            (f->code == FAIL_CODE_NOT_READY || f->code == FAIL_CODE_BUSY);
 }
 
-static int report_failure(struct connection *conn, const struct conn_result *a)
+static int report_failure(struct connection *conn, const struct conn_result *res)
 {
-    const struct failed *f = a->response;
+    const struct failed *f = res->response;
     const char *why = arena_str(conn->mem, bytes_str(kith_client_why(conn->client)));
     const struct older_daemon *older =
-        a->result == KITH_CLIENT_TIMEOUT ? older_daemon_find(conn, VERSION_MS) : NULL;
+        res->result == KITH_CLIENT_TIMEOUT ? older_daemon_find(conn, VERSION_MS) : NULL;
 
     if (older)
         return kith_failed_with(
@@ -125,13 +125,13 @@ static int report_failure(struct connection *conn, const struct conn_result *a)
             "the host did not respond. It runs Kith %s, which may not support this request: "
             "upgrade it, or use another host",
             older->version);
-    if (a->result == KITH_CLIENT_GARBLED && !*why)
+    if (res->result == KITH_CLIENT_GARBLED && !*why)
         return kith_failed(
             "cannot parse the host's response: check that kith and kithd have the same version");
-    if (a->result)
-        return kith_failed_with(a->result == KITH_CLIENT_TIMEOUT ? "timeout" : "unreachable", "%s",
-                                why);
-    if (a->kind == WIRE_FAILED) {
+    if (res->result)
+        return kith_failed_with(res->result == KITH_CLIENT_TIMEOUT ? "timeout" : "unreachable",
+                                "%s", why);
+    if (res->kind == WIRE_FAILED) {
         const char *code = fail_code_name(f->code);
 
         if (f->code == FAIL_CODE_NOT_FOUND && conn->report_not_found)
@@ -140,7 +140,7 @@ static int report_failure(struct connection *conn, const struct conn_result *a)
     }
     return kith_failed("unexpected response '%s' from the host: check that kith and kithd have "
                        "the same version",
-                       frame_kind_name(a->kind));
+                       frame_kind_name(res->kind));
 }
 
 const void *connection_request(struct connection *conn, enum wire_kind kind, const void *request,
@@ -156,28 +156,28 @@ const void *connection_request_long(struct connection *conn, enum wire_kind kind
     int timeout_ms = connection_timeout_ms(conn, response_ms);
     kith_time deadline_us = clock_now_us() + connection_timeout_ms(conn, CONN_TIMEOUT_MS) * KITH_MS;
     struct wire_error err;
-    struct conn_result a;
+    struct conn_result res;
 
     /* Only the user's input can exceed a bound. */
     if (wire_check(frame_kind(kind)->type, request, &err)) {
         *ret_status = kith_usage_error("%s: %s", err.field, err.why);
         return NULL;
     }
-    const char *unsupported = older_daemon_ignores(conn, kind, request, timeout_ms);
+    const char *unsupported = older_daemon_check_request(conn, kind, request, timeout_ms);
 
     if (unsupported) {
         *ret_status = kith_failed("hosts with an earlier version of Kith %s: upgrade them first",
                                   unsupported);
         return NULL;
     }
-    while (a = connection_try(conn, kind, request, timeout_ms),
-           conn_result_is_busy(&a) && clock_now_us() < deadline_us)
+    while (res = connection_try(conn, kind, request, timeout_ms),
+           conn_result_is_busy(&res) && clock_now_us() < deadline_us)
         connection_pause();
     *ret_status = KITH_DONE;
-    conn->has_changed |= a.result == KITH_CLIENT_OK && a.kind == WIRE_CHANGED;
-    if (a.result == KITH_CLIENT_OK && a.kind == expected)
-        return a.response;
-    *ret_status = report_failure(conn, &a);
+    conn->change_accepted |= res.result == KITH_CLIENT_OK && res.kind == WIRE_CHANGED;
+    if (res.result == KITH_CLIENT_OK && res.kind == expected)
+        return res.response;
+    *ret_status = report_failure(conn, &res);
     return NULL;
 }
 

@@ -6,12 +6,12 @@
 
 #define TIMEOUT_MS 1000 /* a hint must not delay the error for long */
 
-static const char **service_names(struct connection *conn, size_t *ret_n)
+static const char **fetch_service_names(struct connection *conn, size_t *ret_n)
 {
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){0}, TIMEOUT_MS);
-    const struct services *all = a.response;
-    bool ok = a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES;
+    const struct services *all = res.response;
+    bool ok = res.result == KITH_CLIENT_OK && res.kind == WIRE_SERVICES;
     const char **names = arena_array(conn->mem, ok ? all->services_n : 0, sizeof(*names));
 
     *ret_n = ok ? all->services_n : 0;
@@ -20,12 +20,12 @@ static const char **service_names(struct connection *conn, size_t *ret_n)
     return names;
 }
 
-static const char **member_names(struct connection *conn, size_t *ret_n)
+static const char **fetch_member_names(struct connection *conn, size_t *ret_n)
 {
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, WIRE_GET_MEMBERS, &(struct get_members){0}, TIMEOUT_MS);
-    const struct member_list *all = a.response;
-    bool ok = a.result == KITH_CLIENT_OK && a.kind == WIRE_MEMBER_LIST;
+    const struct member_list *all = res.response;
+    bool ok = res.result == KITH_CLIENT_OK && res.kind == WIRE_MEMBER_LIST;
     const char **names = arena_array(conn->mem, ok ? all->members_n : 0, sizeof(*names));
 
     *ret_n = ok ? all->members_n : 0;
@@ -37,7 +37,7 @@ static const char **member_names(struct connection *conn, size_t *ret_n)
 /* Returns true if a suggestion was printed, or the word is one of the names. */
 static bool suggest_nearest(const char *word, const char **names, size_t n)
 {
-    const char *near = nearest(bytes_str(word), names, n);
+    const char *near = nearest_word(bytes_str(word), names, n);
 
     if (near && strcmp(near, word) != 0)
         kith_progress("did you mean %s?", near);
@@ -46,10 +46,10 @@ static bool suggest_nearest(const char *word, const char **names, size_t n)
 
 void suggest_volume(struct connection *conn, const char *word)
 {
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, WIRE_GET_VOLUMES, &(struct get_volumes){0}, TIMEOUT_MS);
-    const struct volume_list *all = a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST
-                                        ? a.response
+    const struct volume_list *all = res.result == KITH_CLIENT_OK && res.kind == WIRE_VOLUME_LIST
+                                        ? res.response
                                         : &(struct volume_list){0};
     const char **names = arena_array(conn->mem, all->volumes_n, sizeof(*names));
 
@@ -64,20 +64,20 @@ void suggest_volume(struct connection *conn, const char *word)
     (void)suggest_nearest(word, names, all->volumes_n);
 }
 
-static const struct stack_list *all_stacks(struct connection *conn)
+static const struct stack_list *fetch_stacks(struct connection *conn)
 {
     static const struct stack_list none;
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, WIRE_GET_STACKS, &(struct get_stacks){0}, TIMEOUT_MS);
 
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_STACK_LIST ? a.response : &none;
+    return res.result == KITH_CLIENT_OK && res.kind == WIRE_STACK_LIST ? res.response : &none;
 }
 
 /* Suggests the full name of each stack service whose short name is closest to `word`. Returns true if there is a
  * match. */
 static bool suggest_full_names(struct connection *conn, const char *word, bool skip_exact)
 {
-    const struct stack_list *all = all_stacks(conn);
+    const struct stack_list *all = fetch_stacks(conn);
     size_t count = 0;
 
     for (uint32_t i = 0; i < all->stacks_n; i++)
@@ -88,7 +88,7 @@ static bool suggest_full_names(struct connection *conn, const char *word, bool s
         for (uint32_t n = 0; n < all->stacks[i].services_n; n++)
             *next++ = arena_str(conn->mem, all->stacks[i].services[n].name);
     }
-    const char *near = nearest(bytes_str(word), names, count);
+    const char *near = nearest_word(bytes_str(word), names, count);
 
     if (!near || (skip_exact && strcmp(near, word) == 0))
         return near != NULL;
@@ -116,7 +116,7 @@ void suggest_service(struct connection *conn, const char *instance)
 {
     const char *word = arena_str(conn->mem, bytes_of(instance, strcspn(instance, "/")));
     size_t services_n;
-    const char **services = service_names(conn, &services_n);
+    const char **services = fetch_service_names(conn, &services_n);
 
     if (!suggest_nearest(word, services, services_n))
         (void)suggest_full_names(conn, word, /* skip_exact= */ false);
@@ -124,7 +124,7 @@ void suggest_service(struct connection *conn, const char *instance)
 
 void suggest_stack(struct connection *conn, const char *word)
 {
-    const struct stack_list *all = all_stacks(conn);
+    const struct stack_list *all = fetch_stacks(conn);
     const char **names = arena_array(conn->mem, all->stacks_n, sizeof(*names));
 
     for (uint32_t i = 0; i < all->stacks_n; i++) {
@@ -145,8 +145,8 @@ void suggest_names(struct connection *conn, const char *const *words, size_t wor
                    bool skip_exact)
 {
     size_t services_n, members_n;
-    const char **services = service_names(conn, &services_n);
-    const char **members = member_names(conn, &members_n);
+    const char **services = fetch_service_names(conn, &services_n);
+    const char **members = fetch_member_names(conn, &members_n);
 
     for (size_t i = 0; i < words_n; i++) {
         const char *word = words[i];

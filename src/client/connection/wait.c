@@ -8,16 +8,16 @@
 static bool poll_service_legacy(struct connection *conn, const struct wait *w, struct bytes name,
                                 struct buf *line)
 {
-    struct conn_result a = connection_try(conn, WIRE_GET_SERVICES,
-                                          &(struct get_services){.service = name}, POLL_TIMEOUT_MS);
+    struct conn_result res = connection_try(
+        conn, WIRE_GET_SERVICES, &(struct get_services){.service = name}, POLL_TIMEOUT_MS);
 
-    if (a.result != KITH_CLIENT_OK || (a.kind != WIRE_SERVICES && a.kind != WIRE_FAILED))
+    if (res.result != KITH_CLIENT_OK || (res.kind != WIRE_SERVICES && res.kind != WIRE_FAILED))
         return false;
-    const struct services *all = a.kind == WIRE_SERVICES ? a.response : NULL;
+    const struct services *all = res.kind == WIRE_SERVICES ? res.response : NULL;
     const struct service_info *s = all && all->services_n ? &all->services[0] : NULL;
     uint32_t wanted = s && s->desired == DESIRED_RUNNING ? s->count : 0;
 
-    if (s ? w->removed || s->healthy != wanted || s->running != wanted : !w->removed)
+    if (s ? w->until_removed || s->healthy != wanted || s->running != wanted : !w->until_removed)
         buf_printf(line, "%s" BYTES_FMT " %u of %u", line->len ? ", " : "", BYTES_ARG(name),
                    s ? s->healthy : 0, wanted);
     return true;
@@ -28,38 +28,39 @@ static bool poll_service_legacy(struct connection *conn, const struct wait *w, s
 static int poll_service(struct connection *conn, const struct wait *w, struct bytes name,
                         struct buf *line)
 {
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, WIRE_GET_ROLLOUT, &(struct get_rollout){name}, POLL_TIMEOUT_MS);
     const char *comma = line->len ? ", " : "";
 
-    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_ROLLOUT) {
+    if (res.result == KITH_CLIENT_OK && res.kind == WIRE_ROLLOUT) {
         /* `back` is the reason for a rollback, and `waits` the reason for a delay. */
-        const struct rollout *r = a.response;
+        const struct rollout *r = res.response;
 
-        if (w->version && r->back.len)
+        if (w->fail_on_rollback && r->back.len)
             return kith_failed_with("rolled_back",
                                     BYTES_FMT
                                     " was rolled back, because the new version failed: " BYTES_FMT,
                                     BYTES_ARG(name), BYTES_ARG(r->back));
-        if (w->removed)
+        if (w->until_removed)
             buf_printf(line, "%s" BYTES_FMT " is being removed", comma, BYTES_ARG(name));
         else if (!r->settled)
             buf_printf(line, "%s" BYTES_FMT " %u of %u%s" BYTES_FMT "%s", comma, BYTES_ARG(name),
                        r->changed, r->wanted, r->waits.len ? " (" : "", BYTES_ARG(r->waits),
                        r->waits.len ? ")" : "");
-    } else if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED) {
-        const struct failed *f = a.response;
+    } else if (res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED) {
+        const struct failed *f = res.response;
 
         /* A permission on a stack covers a service only while it exists. */
-        if ((f->code == FAIL_CODE_NOT_FOUND || f->code == FAIL_CODE_NOT_ALLOWED) && w->removed)
+        if ((f->code == FAIL_CODE_NOT_FOUND || f->code == FAIL_CODE_NOT_ALLOWED) &&
+            w->until_removed)
             return KITH_DONE;
         if (f->code != FAIL_CODE_NOT_READY && f->code != FAIL_CODE_BUSY)
             return kith_failed(BYTES_FMT, BYTES_ARG(f->text));
         buf_printf(line, "%s" BYTES_FMT, comma, BYTES_ARG(f->text));
-    } else if (a.result != KITH_CLIENT_TIMEOUT || !poll_service_legacy(conn, w, name, line)) {
+    } else if (res.result != KITH_CLIENT_TIMEOUT || !poll_service_legacy(conn, w, name, line)) {
         buf_printf(line, "%sthe host does not respond", comma);
     }
-    if (a.result == KITH_CLIENT_UNREACHABLE)
+    if (res.result == KITH_CLIENT_UNREACHABLE)
         connection_close(conn);
     return KITH_DONE;
 }
@@ -125,20 +126,20 @@ int wait_for_services(struct connection *conn, const struct wait *w, kith_time d
 static enum command_state poll_command(struct connection *conn, const struct ulid *id,
                                        struct buf *why)
 {
-    struct conn_result a = connection_try(
+    struct conn_result res = connection_try(
         conn, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id, .limit = 1}, POLL_TIMEOUT_MS);
-    const struct commands *all = a.response;
+    const struct commands *all = res.response;
 
     buf_reset(why);
-    if (a.result == KITH_CLIENT_UNREACHABLE)
+    if (res.result == KITH_CLIENT_UNREACHABLE)
         connection_close(conn);
-    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED &&
-        ((const struct failed *)a.response)->code == FAIL_CODE_NOT_ALLOWED) {
+    if (res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED &&
+        ((const struct failed *)res.response)->code == FAIL_CODE_NOT_ALLOWED) {
         buf_printf(why, "the command %s was accepted, but --wait cannot follow it: " BYTES_FMT,
-                   ulid_text(id).s, BYTES_ARG(((const struct failed *)a.response)->text));
+                   ulid_text(id).s, BYTES_ARG(((const struct failed *)res.response)->text));
         return COMMAND_STATE_FAILED;
     }
-    if (a.result != KITH_CLIENT_OK || a.kind != WIRE_COMMANDS || !all->commands_n)
+    if (res.result != KITH_CLIENT_OK || res.kind != WIRE_COMMANDS || !all->commands_n)
         return COMMAND_STATE_PROPOSED;
     const struct command_info *c = &all->commands[0];
 
@@ -176,11 +177,11 @@ int wait_for_command(struct connection *conn, const struct ulid *id, kith_time d
 
 void wait_print_instances(struct connection *conn, struct bytes host)
 {
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, WIRE_GET_INSTANCES, &(struct get_instances){0}, POLL_TIMEOUT_MS);
-    const struct instances *all = a.response;
+    const struct instances *all = res.response;
 
-    if (a.result != KITH_CLIENT_OK || a.kind != WIRE_INSTANCES)
+    if (res.result != KITH_CLIENT_OK || res.kind != WIRE_INSTANCES)
         return;
     for (uint32_t n = 0; n < all->instances_n; n++) {
         const struct instance_info *i = &all->instances[n];
@@ -196,20 +197,21 @@ void wait_print_instances(struct connection *conn, struct bytes host)
 static const struct command_info *poll_batch(struct connection *conn, const struct ulid *id,
                                              int *ret_status)
 {
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id}, POLL_TIMEOUT_MS);
-    const struct commands *all = a.response;
+    const struct commands *all = res.response;
     const struct failed *failed =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.response : NULL;
+        res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED ? res.response : NULL;
 
     if (failed && failed->code == FAIL_CODE_NOT_ALLOWED)
         *ret_status =
             kith_failed("the command was accepted as %s, but cannot be followed: " BYTES_FMT,
                         ulid_text(id).s, BYTES_ARG(failed->text));
-    if (a.result == KITH_CLIENT_UNREACHABLE)
+    if (res.result == KITH_CLIENT_UNREACHABLE)
         connection_close(conn);
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_COMMANDS && all->commands_n ? all->commands
-                                                                                    : NULL;
+    return res.result == KITH_CLIENT_OK && res.kind == WIRE_COMMANDS && all->commands_n
+               ? all->commands
+               : NULL;
 }
 
 static int report_timeout(const struct ulid *id)

@@ -15,8 +15,8 @@
 struct wait {
     const struct bytes *names;
     uint32_t names_n;
-    bool version; /* a new version was applied: fail if it is rolled back */
-    bool removed; /* wait until the services no longer exist */
+    bool fail_on_rollback; /* a new version was applied: fail if it is rolled back */
+    bool until_removed;    /* wait until the services no longer exist */
 };
 
 /* Waits until the services are in their desired state. Prints the progress whenever it changes. */

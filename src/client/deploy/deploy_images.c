@@ -16,8 +16,8 @@ struct lookup {
 static struct bytes reference_of(const struct lookup *l, const struct compose_build *build,
                                  struct arena *mem)
 {
-    return image_reference_pushed((struct image_owner){IMAGE_OWNER_STACK, l->request.stack},
-                                  bytes_str(build->image), mem);
+    return image_reference_for_push((struct image_owner){IMAGE_OWNER_STACK, l->request.stack},
+                                    bytes_str(build->image), mem);
 }
 
 /* Assigns the built image to all services that name it. */
@@ -47,8 +47,8 @@ static void assume_last_build(struct deploy_images *d, const struct lookup *l,
         use_image(d, l, build, (struct image_facts){.digest = bytes_str(COMPOSE_UNBUILT)});
 }
 
-static bool build_one(struct deploy_images *d, const struct lookup *l,
-                      const struct image_builder *builder, const struct compose_build *build)
+static bool build_image(struct deploy_images *d, const struct lookup *l,
+                        const struct image_builder *builder, const struct compose_build *build)
 {
     struct image_work *w = &d->work;
     struct built_image *built = &d->built[d->built_n++];
@@ -70,7 +70,7 @@ static int build_all(struct deploy_images *d, const struct lookup *l,
 {
     enum builder_kind wanted;
     struct image_builder builder;
-    int status = pushing_builder(d->builder, &wanted);
+    int status = pushing_parse_builder(d->builder, &wanted);
 
     if (status != KITH_DONE)
         return status;
@@ -80,7 +80,7 @@ static int build_all(struct deploy_images *d, const struct lookup *l,
         ok = image_builder_check(&builder, &d->work, b);
     d->built = arena_array(&d->work.mem, l->request.names_n, sizeof(*d->built));
     for (const struct compose_build *b = builds; ok && b; b = b->next)
-        ok = build_one(d, l, &builder, b);
+        ok = build_image(d, l, &builder, b);
     if (ok)
         return KITH_DONE;
     kith_print_file_errors(&d->work.why);
@@ -98,7 +98,7 @@ int deploy_images_build(struct connection *conn, struct deploy_images *d, struct
 
     if (status != KITH_DONE)
         return status;
-    d->work.interrupted =
+    d->work.interrupt_message =
         "\nkith: interrupted, and nothing was deployed. Run the command again to resume\n";
     d->pushed = arena_array(mem, services->count, sizeof(*d->pushed));
     for (uint32_t i = 0; i < l.found.images_n; i++)

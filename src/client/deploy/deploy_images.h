@@ -12,7 +12,7 @@ struct built_image;
 
 /* The caller sets the first two members, zeroes the rest, and frees everything with image_work_deinit(&work). */
 struct deploy_images {
-    const char *builder; /* see pushing_builder() */
+    const char *builder; /* see pushing_parse_builder() */
     bool dry_run;        /* build nothing, and assume the images of the last build */
     struct image_work work;
     struct image_facts *pushed; /* for struct compose_resolver */

@@ -12,25 +12,25 @@
 /* Long enough for another host to be tried, and for a stopping instance to free its resources. */
 #define BLOCKED_US (10 * KITH_SEC)
 
-struct watched {
+struct service_progress {
     struct buf stage, steps; /* already printed; see report_progress() */
     struct ulid instance;    /* `initial_exits` is its exit count when first seen */
-    uint32_t exits;
+    uint32_t initial_exits;
     uint32_t ready;
-    kith_time seen_us,
+    kith_time polled_us,
         /* The time of the last poll, and the total time without a host since `ready` last rose. */
         blocked_us;
 };
 
-struct waiting {
+struct wait_state {
     const struct deploy_watch *watch;
-    struct watched *watched; /* one for each service */
+    struct service_progress *watched; /* one for each service */
     const struct stack_info *settled;
 };
 
 /* Prints each step once for each state and number of ready replicas. A step that differs only in its digits is a
  * countdown, or the next round of a crash loop. */
-static void report_progress(struct watched *w, const struct stack_service *s)
+static void report_progress(struct service_progress *w, const struct stack_service *s)
 {
     struct buf stage = {0}, step = {0};
 
@@ -53,27 +53,28 @@ static void report_progress(struct watched *w, const struct stack_service *s)
     w->stage = stage;
 }
 
-static bool is_crash_looping(struct watched *w, const struct stack_service *s)
+static bool is_crash_looping(struct service_progress *w, const struct stack_service *s)
 {
     if (!ulid_equal(&w->instance, &s->instance)) {
         w->instance = s->instance;
-        w->exits = s->exits;
+        w->initial_exits = s->exits;
     }
-    return s->exits >= w->exits + CRASH_LOOP_EXITS;
+    return s->exits >= w->initial_exits + CRASH_LOOP_EXITS;
 }
 
 /* Accumulates the blocked time, because a refused slot is placed again every few seconds. `removing` resets it,
  * since capacity may be about to be freed. */
-static bool stays_blocked(struct watched *w, const struct stack_service *s, bool removing)
+static bool is_blocked_too_long(struct service_progress *w, const struct stack_service *s,
+                                bool removing)
 {
     kith_time now_us = clock_now_us();
 
     if (s->ready > w->ready || removing)
         w->blocked_us = 0;
-    else if (s->blocked.len && w->seen_us)
-        w->blocked_us += kith_time_min(now_us - w->seen_us, KITH_SEC);
+    else if (s->blocked.len && w->polled_us)
+        w->blocked_us += kith_time_min(now_us - w->polled_us, KITH_SEC);
     w->ready = s->ready > w->ready ? s->ready : w->ready;
-    w->seen_us = now_us;
+    w->polled_us = now_us;
     return s->blocked.len && w->blocked_us >= BLOCKED_US;
 }
 
@@ -86,7 +87,7 @@ static bool is_removing(const struct stack_info *stack)
     return false;
 }
 
-static int fail_with_output(const struct waiting *w, const char *code,
+static int fail_with_output(const struct wait_state *w, const char *code,
                             const struct stack_service *s, const char *what, struct bytes why)
 {
     if (!ulid_is_zero(&s->instance)) {
@@ -107,7 +108,7 @@ static const struct stack_service *find_service(const struct stack_info *stack, 
 }
 
 /* Sets *ret_pending to a service that has not settled, or NULL. */
-static int check_services(const struct waiting *w, const struct stack_info *stack,
+static int check_services(const struct wait_state *w, const struct stack_info *stack,
                           const struct stack_service **ret_pending)
 {
     bool removing = is_removing(stack);
@@ -123,7 +124,7 @@ static int check_services(const struct waiting *w, const struct stack_info *stac
             return fail_with_output(w, "service_failed", s, "", s->failure);
         if (is_crash_looping(&w->watched[i], s))
             return fail_with_output(w, "service_failed", s, "keeps exiting: ", s->waits);
-        if (stays_blocked(&w->watched[i], s, removing))
+        if (is_blocked_too_long(&w->watched[i], s, removing))
             return kith_failed_with(
                 "service_failed",
                 BYTES_FMT " cannot start: " BYTES_FMT "; see `kith why " BYTES_FMT "`",
@@ -136,20 +137,20 @@ static int check_services(const struct waiting *w, const struct stack_info *stac
     return KITH_DONE;
 }
 
-static int poll_until_settled(struct connection *conn, struct waiting *w)
+static int poll_until_settled(struct connection *conn, struct wait_state *w)
 {
     kith_time deadline_us = clock_now_us() + connection_timeout_ms(conn, TIMEOUT_MS) * KITH_MS;
 
     for (;; usleep(POLL_US)) {
         arena_reset(conn->mem);
-        struct conn_result a = connection_try(conn, WIRE_GET_STACKS,
-                                              &(struct get_stacks){w->watch->stack}, REQUEST_MS);
-        const struct stack_list *all = a.response;
+        struct conn_result res = connection_try(conn, WIRE_GET_STACKS,
+                                                &(struct get_stacks){w->watch->stack}, REQUEST_MS);
+        const struct stack_list *all = res.response;
         const struct stack_service *pending;
 
-        if (a.result == KITH_CLIENT_UNREACHABLE)
+        if (res.result == KITH_CLIENT_UNREACHABLE)
             connection_close(conn);
-        if (a.result != KITH_CLIENT_OK || a.kind != WIRE_STACK_LIST) {
+        if (res.result != KITH_CLIENT_OK || res.kind != WIRE_STACK_LIST) {
             if (clock_now_us() >= deadline_us)
                 return kith_failed_with(
                     "wait_timeout",
@@ -173,7 +174,7 @@ static int poll_until_settled(struct connection *conn, struct waiting *w)
 const struct stack_info *deploy_wait(struct connection *conn, const struct deploy_watch *watch)
 {
     struct arena mem = {0};
-    struct waiting w = {watch, .watched = arena_array(&mem, watch->count, sizeof(*w.watched))};
+    struct wait_state w = {watch, .watched = arena_array(&mem, watch->count, sizeof(*w.watched))};
 
     (void)poll_until_settled(conn, &w);
     for (uint32_t i = 0; i < watch->count; i++) {

@@ -34,10 +34,10 @@ static struct conn_result request_digests(struct connection *conn,
                                           const struct resolve_images *request)
 {
     struct resolve_images empty = {.service = request->service, .stack = request->stack};
-    struct conn_result a = connection_try(conn, WIRE_RESOLVE_IMAGES, &empty, CONN_TIMEOUT_MS);
+    struct conn_result res = connection_try(conn, WIRE_RESOLVE_IMAGES, &empty, CONN_TIMEOUT_MS);
 
-    if (a.result != KITH_CLIENT_OK || a.kind != WIRE_RESOLVED_IMAGES)
-        return a;
+    if (res.result != KITH_CLIENT_OK || res.kind != WIRE_RESOLVED_IMAGES)
+        return res;
     return connection_try(conn, WIRE_RESOLVE_IMAGES, request,
                           (int)(request->timeout_s + RESPONSE_MARGIN_S) * 1000);
 }
@@ -58,18 +58,18 @@ static void resolve_on_hosts(struct connection *conn, struct resolve_images requ
     }
     if (!request.references_n || wire_check(&resolve_images_struct, &request, &err))
         return;
-    struct conn_result a = request_digests(conn, &request);
+    struct conn_result res = request_digests(conn, &request);
 
-    if (a.result != KITH_CLIENT_OK) {
+    if (res.result != KITH_CLIENT_OK) {
         buf_str(why, "the host did not resolve the images: it may run an earlier release\n");
-    } else if (a.kind == WIRE_RESOLVED_IMAGES) {
-        const struct resolved_images *response = a.response;
+    } else if (res.kind == WIRE_RESOLVED_IMAGES) {
+        const struct resolved_images *response = res.response;
 
         copy_resolved(response, images, count, mem);
         buf_reset(why);
         buf_append(why, response->why.data, response->why.len);
-    } else if (a.kind == WIRE_FAILED) {
-        const struct failed *failed = a.response;
+    } else if (res.kind == WIRE_FAILED) {
+        const struct failed *failed = res.response;
 
         if (failed->code == FAIL_CODE_NOT_FOUND || failed->code == FAIL_CODE_BUSY)
             buf_printf(why, "the hosts cannot resolve images: " BYTES_FMT "\n",
@@ -98,11 +98,11 @@ bool digests_resolve(void *arg, struct image_facts *images, uint32_t count, stru
 static const struct container_spec *get_current_container(struct connection *conn,
                                                           const struct service_spec *spec)
 {
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = spec->name},
                        connection_timeout_ms(conn, CONN_TIMEOUT_MS));
     const struct services *all =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES ? a.response : NULL;
+        res.result == KITH_CLIENT_OK && res.kind == WIRE_SERVICES ? res.response : NULL;
 
     return all && all->services_n && all->services[0].spec ? &all->services[0].spec->container
                                                            : NULL;
@@ -144,16 +144,17 @@ static bool use_pushed(struct connection *conn, struct service_spec *spec, bool 
     struct get_pushed request = {
         .names = &next->image, .names_n = 1, .stack = spec->stack.name, .service = spec->name};
 
-    if (!image_reference_pushed((struct image_owner){.kind = IMAGE_OWNER_CLUSTER}, next->image, mem)
+    if (!image_reference_for_push((struct image_owner){.kind = IMAGE_OWNER_CLUSTER}, next->image,
+                                  mem)
              .len)
         return false;
     if (!*host_responds)
         return true;
-    struct conn_result a = connection_try(conn, WIRE_GET_PUSHED, &request, CONN_TIMEOUT_MS);
+    struct conn_result res = connection_try(conn, WIRE_GET_PUSHED, &request, CONN_TIMEOUT_MS);
     const struct pushed_images *found =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_PUSHED_IMAGES ? a.response : NULL;
+        res.result == KITH_CLIENT_OK && res.kind == WIRE_PUSHED_IMAGES ? res.response : NULL;
 
-    *host_responds = a.result == KITH_CLIENT_OK && !conn_result_is_busy(&a);
+    *host_responds = res.result == KITH_CLIENT_OK && !conn_result_is_busy(&res);
     if (!*host_responds) {
         kith_progress(
             "warning: the host did not resolve the images: it is busy, or runs an earlier release. Each host "

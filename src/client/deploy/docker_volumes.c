@@ -33,8 +33,8 @@ static bool is_in_cluster(const struct volume_list *all, struct bytes name)
 }
 
 /* The names of the volumes that the deploy would create empty, each once and followed by a NUL. */
-static int find_new(struct connection *conn, const struct service_spec *specs, uint32_t count,
-                    struct buf *ret)
+static int find_new_volumes(struct connection *conn, const struct service_spec *specs,
+                            uint32_t count, struct buf *ret)
 {
     const struct volume_list *all = NULL;
     int status = KITH_DONE;
@@ -63,7 +63,7 @@ int docker_volumes_find(struct connection *conn, const struct service_spec *spec
                         struct docker_volumes *ret, struct arena *mem)
 {
     struct buf names = {0};
-    int status = find_new(conn, specs, count, &names);
+    int status = find_new_volumes(conn, specs, count, &names);
     const char *docker = status == KITH_DONE && names.len > 1 ? list_docker_volumes(mem) : "";
 
     *ret = (struct docker_volumes){.names = arena_array(mem, names.len, sizeof(*ret->names))};

@@ -19,7 +19,7 @@ int local_program_start(struct local_program *ret, const char *const argv[])
     return error ? kith_failed("cannot run %s: %s", argv[0], strerror(error)) : KITH_DONE;
 }
 
-int local_program_end(struct local_program *p, bool abandon)
+int local_program_wait(struct local_program *p, bool abandon)
 {
     int status = 0;
 
@@ -34,7 +34,7 @@ int local_program_end(struct local_program *p, bool abandon)
                                                          : kith_failed("%s has failed", p->name);
 }
 
-int local_program_output(struct buf *ret, const char *const argv[])
+int local_program_capture(struct buf *ret, const char *const argv[])
 {
     struct local_program p;
     char part[4096];
@@ -46,5 +46,5 @@ int local_program_output(struct buf *ret, const char *const argv[])
         buf_append(ret, part, n > 0 ? (size_t)n : 0);
     if (ret->len && ret->data[ret->len - 1] == '\n')
         ret->len--;
-    return local_program_end(&p, /* abandon= */ false);
+    return local_program_wait(&p, /* abandon= */ false);
 }

@@ -14,8 +14,8 @@ struct local_program {
 /* Each returns KITH_DONE, or KITH_FAILED, which has been reported. */
 int local_program_start(struct local_program *ret, const char *const argv[]);
 /* Waits for the program to exit. With `abandon`, kills it first and returns KITH_FAILED without a message. */
-int local_program_end(struct local_program *p, bool abandon);
+int local_program_wait(struct local_program *p, bool abandon);
 /* Runs a program and appends its output, without the final newline. */
-int local_program_output(struct buf *ret, const char *const argv[]);
+int local_program_capture(struct buf *ret, const char *const argv[]);
 
 #endif

@@ -20,7 +20,7 @@ static int read_local(void *arg, const char *path, struct buf *ret)
     return result == FILE_ABSENT ? -ENOENT : result == FILE_TOO_LONG ? -EFBIG : result;
 }
 
-static enum compose_file_type local_type(void *arg, const char *path)
+static enum compose_file_type get_file_type(void *arg, const char *path)
 {
     struct stat st;
 
@@ -37,7 +37,7 @@ struct compose_options local_project_options(struct arena *mem)
     char here[PATH_MAX];
 
     return (struct compose_options){
-        .files = {.read = read_local, .type = local_type},
+        .files = {.read = read_local, .type = get_file_type},
         .working_directory = arena_printf(mem, "%s", getcwd(here, sizeof(here)) ? here : "/"),
         .environment = (const char *const *)environ,
     };

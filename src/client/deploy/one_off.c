@@ -14,7 +14,7 @@ static void set_command(const char *const *command, size_t command_n,
     if (original->argv_n && bytes_equal_str(original->argv[0], SEALED_ENTRYPOINT))
         argv[spec->argv_n++] = original->argv[0];
     for (size_t i = 0; i < command_n; i++)
-        argv[spec->argv_n++] = compose_literal(mem, bytes_str(command[i]));
+        argv[spec->argv_n++] = compose_escape(mem, bytes_str(command[i]));
     spec->container.arguments = original->container.arguments || !original->argv_n;
 }
 

@@ -79,12 +79,13 @@ int preview_write_file(struct buf *out, const struct services *all)
 int preview_current_file(struct connection *conn, struct bytes name, struct buf *ret)
 {
     struct get_services request = {.service = name};
-    struct conn_result a = connection_try(conn, WIRE_GET_SERVICES, &request,
-                                          connection_timeout_ms(conn, CONN_TIMEOUT_MS));
-    const struct failed *failed = a.response;
+    struct conn_result res = connection_try(conn, WIRE_GET_SERVICES, &request,
+                                            connection_timeout_ms(conn, CONN_TIMEOUT_MS));
+    const struct failed *failed = res.response;
     int status = KITH_DONE;
 
-    if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED && failed->code == FAIL_CODE_NOT_FOUND)
+    if (res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED &&
+        failed->code == FAIL_CODE_NOT_FOUND)
         return KITH_DONE;
     const struct services *all =
         connection_request(conn, WIRE_GET_SERVICES, &request, WIRE_SERVICES, &status);

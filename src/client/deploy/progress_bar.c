@@ -33,11 +33,11 @@ void progress_show(struct progress *p, uint64_t bytes)
     double megabytes = (double)bytes / 1e6, total = (double)p->total_bytes / 1e6;
     struct buf line = {0};
 
-    if (p->shown_us && now_us < p->shown_us + (columns ? BAR_US : LINE_US))
+    if (p->updated_us && now_us < p->updated_us + (columns ? BAR_US : LINE_US))
         return;
-    bool first = !p->shown_us;
+    bool first = !p->updated_us;
 
-    p->shown_us = now_us;
+    p->updated_us = now_us;
     if (!columns) {
         if (!first || total >= ANNOUNCED_MB)
             kith_progress("sending %s: %.1f of %.1f MB", p->label, megabytes, total);

@@ -9,8 +9,8 @@
 struct progress {
     const char *label; /* must be safe to print on a terminal */
     uint64_t total_bytes;
-    kith_time shown_us; /* time of the last update, or 0 */
-    bool drawn;         /* the bar is on the screen */
+    kith_time updated_us; /* time of the last update, or 0 */
+    bool drawn;           /* the bar is on the screen */
 };
 
 void progress_show(struct progress *p, uint64_t bytes);

@@ -32,7 +32,7 @@ struct pushing {
     uint8_t *part;
 };
 
-int pushing_builder(const char *name, enum builder_kind *ret)
+int pushing_parse_builder(const char *name, enum builder_kind *ret)
 {
     name = name ? name : getenv("KITH_BUILDER");
     if (image_builder_parse(ret, name))
@@ -69,13 +69,13 @@ void pushing_note_architectures(const struct pushed_images *hosts, const char *n
 
 /* ---- requests that survive a lost connection ---- */
 
-static bool is_lost(const struct conn_result *a)
+static bool is_disconnected(const struct conn_result *res)
 {
-    return a->result == KITH_CLIENT_TIMEOUT || a->result == KITH_CLIENT_UNREACHABLE;
+    return res->result == KITH_CLIENT_TIMEOUT || res->result == KITH_CLIENT_UNREACHABLE;
 }
 
 /* --timeout can only shorten `ms`. */
-static int at_most_ms(const struct connection *conn, int ms)
+static int cap_timeout_ms(const struct connection *conn, int ms)
 {
     return connection_timeout_ms(conn, ms) < ms ? connection_timeout_ms(conn, ms) : ms;
 }
@@ -84,33 +84,33 @@ static int at_most_ms(const struct connection *conn, int ms)
 static const void *request_with_retry(struct pushing *p, enum wire_kind kind, const void *request,
                                       enum wire_kind expected, int timeout_ms)
 {
-    struct conn_result a = connection_try(p->conn, kind, request, timeout_ms);
-    kith_time until_us = clock_now_us() + at_most_ms(p->conn, RECONNECT_MS) * KITH_MS;
+    struct conn_result res = connection_try(p->conn, kind, request, timeout_ms);
+    kith_time until_us = clock_now_us() + cap_timeout_ms(p->conn, RECONNECT_MS) * KITH_MS;
 
-    if (is_lost(&a)) {
+    if (is_disconnected(&res)) {
         progress_clear(&p->progress);
         kith_progress("the connection to the host broke: reconnecting");
     }
-    while ((is_lost(&a) || conn_result_is_busy(&a)) && clock_now_us() < until_us) {
-        if (is_lost(&a)) {
+    while ((is_disconnected(&res) || conn_result_is_busy(&res)) && clock_now_us() < until_us) {
+        if (is_disconnected(&res)) {
             connection_close(p->conn);
             connection_pause();
-            a = connection_try(p->conn, WIRE_PING, &(struct ping){0}, CONN_TIMEOUT_MS);
+            res = connection_try(p->conn, WIRE_PING, &(struct ping){0}, CONN_TIMEOUT_MS);
         } else {
             connection_pause();
         }
-        if (!is_lost(&a))
-            a = connection_try(p->conn, kind, request, timeout_ms);
+        if (!is_disconnected(&res))
+            res = connection_try(p->conn, kind, request, timeout_ms);
     }
-    if (a.result == KITH_CLIENT_OK && a.kind == expected)
-        return a.response;
+    if (res.result == KITH_CLIENT_OK && res.kind == expected)
+        return res.response;
     progress_clear(&p->progress);
-    if (is_lost(&a))
+    if (is_disconnected(&res))
         kith_failed("cannot push %s: the host does not respond. Run the command again to resume",
                     p->name);
-    else if (a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED)
+    else if (res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED)
         kith_failed("cannot push %s: " BYTES_FMT, p->name,
-                    BYTES_ARG(((const struct failed *)a.response)->text));
+                    BYTES_ARG(((const struct failed *)res.response)->text));
     else
         kith_failed("cannot push %s: %s", p->name, kith_client_why(p->conn->client));
     return NULL;
@@ -126,8 +126,9 @@ static int send_file(struct pushing *p, const struct packed_layer *layer, int fd
     uint64_t before = p->sent_bytes;
 
     for (;;) {
-        const struct layer_received *received = request_with_retry(
-            p, WIRE_PUT_LAYER, &part, WIRE_LAYER_RECEIVED, at_most_ms(p->conn, PART_TIMEOUT_MS));
+        const struct layer_received *received =
+            request_with_retry(p, WIRE_PUT_LAYER, &part, WIRE_LAYER_RECEIVED,
+                               cap_timeout_ms(p->conn, PART_TIMEOUT_MS));
 
         if (!received)
             return KITH_FAILED;
@@ -291,13 +292,13 @@ int pushing_send(struct connection *conn, struct image_work *w, struct image_loc
                         .part = arena_alloc(&w->mem, PART_BYTES)};
     enum replication_state state;
     int status = query_replication(&p, &state);
-    bool safe = state == PUSHED_REPLICATED;
+    bool replicated = state == PUSHED_REPLICATED;
 
-    if (safe)
+    if (replicated)
         kith_progress("%s is up to date", p.name);
-    if (status == KITH_DONE && !safe)
+    if (status == KITH_DONE && !replicated)
         status = store_image(&p);
-    if (status == KITH_DONE && !safe)
+    if (status == KITH_DONE && !replicated)
         status = await_copy(&p);
     *ret_bytes = p.sent_bytes;
     return status;

@@ -11,7 +11,7 @@
 #include "workload/image/image_local.h"
 
 /* Parses the name of a builder. NULL stands for $KITH_BUILDER. */
-int pushing_builder(const char *name, enum builder_kind *ret);
+int pushing_parse_builder(const char *name, enum builder_kind *ret);
 
 /* Looks up pushed images. The response is copied into mem, and has an image for each name. */
 int pushing_lookup(struct connection *conn, const struct get_pushed *request,

@@ -104,7 +104,7 @@ static int read_archive(struct upload *u, part_consumer *consume, void *arg)
                    : read_all(u->archive_fd, u->path, consume, arg);
     if (start_tar(&tar, u) != KITH_DONE)
         return KITH_FAILED;
-    return local_program_end(&tar, read_all(tar.fd, u->path, consume, arg) != KITH_DONE);
+    return local_program_wait(&tar, read_all(tar.fd, u->path, consume, arg) != KITH_DONE);
 }
 
 struct hashing {
@@ -343,11 +343,11 @@ static const struct blob_copies *query_copies(struct connection *conn, const str
 
 static void keep_seed(struct connection *conn, struct upload *u, bool can_sync)
 {
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, WIRE_GET_VOLUMES, &(struct get_volumes){.name = u->seed_mount->volume},
                        CONN_TIMEOUT_MS);
     const struct volume_list *list =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_VOLUME_LIST ? a.response : NULL;
+        res.result == KITH_CLIENT_OK && res.kind == WIRE_VOLUME_LIST ? res.response : NULL;
 
     /* Upload the seed if the volume is absent, or is still being created: the earlier upload may have been lost. */
     if (!list || !list->volumes_n || list->volumes->state == VOLUME_STATE_CREATING)

@@ -307,8 +307,8 @@ bool cluster_check_is_supported(const struct cluster_check *check, const struct 
     return !check->required_counter;
 }
 
-void cluster_check_failed(struct findings *f, const struct cluster_check *check,
-                          const struct failed *refusal)
+void cluster_check_add_failure(struct findings *f, const struct cluster_check *check,
+                               const struct failed *refusal)
 {
     if (refusal && refusal->code == FAIL_CODE_NOT_ALLOWED)
         findings_add(f, FINDING_SKIPPED, check->name, NULL,

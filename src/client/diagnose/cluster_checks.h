@@ -26,7 +26,7 @@ extern const size_t cluster_checks_n;
 bool cluster_check_is_supported(const struct cluster_check *check, const struct info *daemon);
 
 /* Adds the finding for a request that has failed. `refusal` is NULL if there was no response. */
-void cluster_check_failed(struct findings *f, const struct cluster_check *check,
-                          const struct failed *refusal);
+void cluster_check_add_failure(struct findings *f, const struct cluster_check *check,
+                               const struct failed *refusal);
 
 #endif

@@ -23,7 +23,7 @@ void findings_deinit(struct findings *f)
 
 static struct bytes copy_text(struct findings *f, struct bytes text)
 {
-    return wire_text_make(&f->mem, text, 3 * text.len);
+    return wire_text_sanitize(&f->mem, text, 3 * text.len);
 }
 
 void findings_add(struct findings *f, enum finding_level level, const char *check,
@@ -57,10 +57,10 @@ void findings_match_alert(struct findings *f, struct bytes subject, struct bytes
     struct finding *alert = &f->items[f->count - 1];
 
     findings_set_subject(f, subject, /* rule= */ NULL);
-    for (const struct finding *one = f->items; one < alert && !alert->duplicate; one++)
-        alert->duplicate = one->rule && one->level >= alert->level &&
-                           bytes_equal_str(rule, one->rule) &&
-                           (!one->subject.len || bytes_equal(one->subject, subject));
+    for (const struct finding *item = f->items; item < alert && !alert->duplicate; item++)
+        alert->duplicate = item->rule && item->level >= alert->level &&
+                           bytes_equal_str(rule, item->rule) &&
+                           (!item->subject.len || bytes_equal(item->subject, subject));
     f->warnings -= alert->duplicate && alert->level == FINDING_WARNING;
     f->failures -= alert->duplicate && alert->level == FINDING_FAILED;
 }
@@ -68,13 +68,13 @@ void findings_match_alert(struct findings *f, struct bytes subject, struct bytes
 void findings_print(struct buf *out, const struct findings *f)
 {
     for (uint32_t i = 0; i < f->count; i++) {
-        const struct finding *one = &f->items[i];
+        const struct finding *item = &f->items[i];
 
-        buf_printf(out, "%-*s%-*s", LEVEL_WIDTH, levels[one->level], CHECK_WIDTH, one->check);
-        safe_line(out, one->text);
-        if (one->advice.len) {
+        buf_printf(out, "%-*s%-*s", LEVEL_WIDTH, levels[item->level], CHECK_WIDTH, item->check);
+        safe_line(out, item->text);
+        if (item->advice.len) {
             buf_printf(out, "\n%*s", LEVEL_WIDTH + CHECK_WIDTH, "");
-            safe_line(out, one->advice);
+            safe_line(out, item->advice);
         }
         buf_byte(out, '\n');
     }
@@ -85,18 +85,18 @@ void findings_print(struct buf *out, const struct findings *f)
         buf_str(out, "\nNo problems found.\n");
 }
 
-json_t *findings_json(const struct findings *f)
+json_t *findings_to_json(const struct findings *f)
 {
     json_t *checks = json_array();
 
     for (uint32_t i = 0; i < f->count; i++) {
-        const struct finding *one = &f->items[i];
+        const struct finding *item = &f->items[i];
 
         json_array_append_new(
-            checks, json_pack("{s:s, s:s, s:o, s:o, s:o, s:b}", "check", one->check, "result",
-                              levels[one->level], "text", view_json_text(one->text), "advice",
-                              view_json_text(one->advice), "subject", view_json_text(one->subject),
-                              "duplicate", one->duplicate));
+            checks, json_pack("{s:s, s:s, s:o, s:o, s:o, s:b}", "check", item->check, "result",
+                              levels[item->level], "text", view_json_text(item->text), "advice",
+                              view_json_text(item->advice), "subject",
+                              view_json_text(item->subject), "duplicate", item->duplicate));
     }
     return json_pack("{s:b, s:I, s:I, s:o}", "ok", !f->failures, "problems",
                      (json_int_t)f->failures, "warnings", (json_int_t)f->warnings, "checks",

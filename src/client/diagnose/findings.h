@@ -40,6 +40,6 @@ void findings_match_alert(struct findings *f, struct bytes subject, struct bytes
 
 /* One or two lines for each finding, and a summary. */
 void findings_print(struct buf *out, const struct findings *f);
-json_t *findings_json(const struct findings *f);
+json_t *findings_to_json(const struct findings *f);
 
 #endif

@@ -19,7 +19,7 @@
 #define DEFAULT_SOCKET "/run/kith/kithd.sock"
 #define CONNECT_MS     2000
 #define HOSTS_MAX      32 /* hosts whose ports are probed */
-#define DISK_FAILED    (UINT64_C(512) << 20)
+#define DISK_FREE_MIN  (UINT64_C(512) << 20)
 #define DISK_WARNING   10 /* percent free */
 
 /* Offsets from the port base. */
@@ -134,7 +134,7 @@ void host_check_disk(struct findings *f, const char *data_directory)
     }
     uint64_t left = (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize;
     bool local = fs.f_type != NFS_SUPER_MAGIC && fs.f_type != TMPFS_MAGIC;
-    enum finding_level level = left < DISK_FAILED                               ? FINDING_FAILED
+    enum finding_level level = left < DISK_FREE_MIN                             ? FINDING_FAILED
                                : fs.f_bavail * 100 < fs.f_blocks * DISK_WARNING ? FINDING_WARNING
                                                                                 : FINDING_OK;
 
@@ -199,15 +199,15 @@ static bool begin_attempt(struct attempt *ret, const struct member_info *m, unsi
     return true;
 }
 
-static void finish_attempt(struct findings *f, struct attempt *a, kith_time until_us)
+static void finish_attempt(struct findings *f, struct attempt *a, kith_time deadline_us)
 {
-    kith_time left_us = until_us - clock_now_us();
+    kith_time left_us = deadline_us - clock_now_us();
 
     if (a->fd >= 0) {
         struct pollfd wait = {.fd = a->fd, .events = POLLOUT};
 
         a->error = poll(&wait, 1, left_us > 0 ? (int)(left_us / KITH_MS) : 0) == 1
-                       ? tcp_result(a->fd)
+                       ? tcp_connect_result(a->fd)
                        : ETIMEDOUT;
         close(a->fd);
     }
@@ -234,10 +234,10 @@ void host_check_peers(struct findings *f, const struct member_list *members,
         for (size_t k = 0; k < PEER_PORTS && !ulid_equal(&members->members[i].id, self); k++)
             n += begin_attempt(&attempts[n], &members->members[i], peer_ports[k], &f->mem);
     }
-    kith_time until_us = clock_now_us() + CONNECT_MS * KITH_MS;
+    kith_time deadline_us = clock_now_us() + CONNECT_MS * KITH_MS;
 
     for (size_t i = 0; i < n; i++)
-        finish_attempt(f, &attempts[i], until_us);
+        finish_attempt(f, &attempts[i], deadline_us);
     if (f->failures == before)
         findings_add(f, FINDING_OK, "peers", NULL,
                      "the TCP ports of %zu of the %u other hosts were tried, and are reachable",

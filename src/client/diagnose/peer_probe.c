@@ -12,13 +12,13 @@
 
 /* ---- failures ---- */
 
-static enum probe_result classify_handshake(const struct client_status *seen)
+static enum probe_result classify_handshake(const struct client_status *status)
 {
-    if (seen->history.mechanism_mismatch)
+    if (status->history.mechanism_mismatch)
         return PROBE_KEYS;
-    if (seen->history.not_zeromq)
+    if (status->history.not_zeromq)
         return PROBE_NOT_ZEROMQ;
-    return seen->state == LINK_TRYING ? PROBE_HANDSHAKE_TIMEOUT : PROBE_FOREIGN;
+    return status->state == LINK_TRYING ? PROBE_HANDSHAKE_TIMEOUT : PROBE_FOREIGN;
 }
 
 /* libzmq mistakes most other protocols for a very old ZeroMQ with unknown keys. If only one side has keys and the
@@ -28,7 +28,7 @@ static void refine_by_greeting(struct probe_peer *p, bool insecure)
     struct buf uri = {0};
     enum tcp_probe_greeting found = GREETING_UNKNOWN;
 
-    if (p->result == PROBE_FOREIGN && address_uri(&uri, bytes_str(p->addr)) == 0)
+    if (p->result == PROBE_FOREIGN && address_to_uri(&uri, bytes_str(p->addr)) == 0)
         found = tcp_probe_read_greeting(buf_cstr(&uri));
     if (found == GREETING_NOT_ZEROMQ)
         p->result = PROBE_NOT_ZEROMQ;
@@ -38,25 +38,25 @@ static void refine_by_greeting(struct probe_peer *p, bool insecure)
 }
 
 static enum probe_result classify_failure(enum kith_client_result r,
-                                          const struct client_status *seen)
+                                          const struct client_status *status)
 {
     if (r == KITH_CLIENT_BAD_KEY)
         return PROBE_NO_KEY;
-    switch (seen->stage) {
+    switch (status->stage) {
     case CLIENT_UNCONNECTED:
         return r == KITH_CLIENT_REFUSED ? PROBE_NOT_ADMITTED : PROBE_UNREACHABLE;
     case CLIENT_CONNECTED:
-        return classify_handshake(seen);
+        return classify_handshake(status);
     case CLIENT_HANDSHAKE_DONE:
         return PROBE_NO_RESPONSE;
     case CLIENT_RESPONDED:
     case CLIENT_OPEN:
         break;
     }
-    switch (seen->frame_problem) {
-    case FRAME_CLUSTER:
+    switch (status->frame_problem) {
+    case FRAME_WRONG_CLUSTER:
         return PROBE_CLUSTER;
-    case FRAME_PROTO:
+    case FRAME_BAD_PROTO:
         return PROBE_VERSION;
     default:
         return r == KITH_CLIENT_REFUSED ? PROBE_NOT_ADMITTED : PROBE_NO_RESPONSE;
@@ -66,7 +66,7 @@ static enum probe_result classify_failure(enum kith_client_result r,
 void peer_probe_diagnose(struct probe_peer *p, enum kith_client_result result, const char *why,
                          bool insecure)
 {
-    p->result = classify_failure(result, &p->seen);
+    p->result = classify_failure(result, &p->status);
     refine_by_greeting(p, insecure);
     p->why = p->result == PROBE_HANDSHAKE_TIMEOUT
                  ? "it accepted the connection, but the handshake timed out"
@@ -154,7 +154,7 @@ static void compare_member(struct probe_report *r, const struct ulid *id, struct
             continue;
         const struct member_info *m = find_member(r->peers[i].members, id);
 
-        views[i] = m ? member_state_shown(m->state, m->back_ms > 0)
+        views[i] = m ? member_state_label(m->state, m->back_ms > 0)
                      : member_state_name(MEMBER_STATE_UNKNOWN);
         if (m && m->name.len > 0)
             name = m->name;

@@ -35,7 +35,7 @@ struct probe_peer { /* zeroed at first, except for the address */
     bool local; /* the daemon's socket, which needs no keys */
     enum probe_result result;
     const char *why; /* failure message */
-    struct client_status seen;
+    struct client_status status;
     kith_time rtts_us[PROBE_PINGS_MAX]; /* sorted */
     uint32_t rtts_n;
     int64_t ahead_us, ahead_error_us;  /* the peer's clock offset and its error bound */

@@ -72,7 +72,7 @@ static kith_time rtt_percentile(const struct probe_peer *p, unsigned percent)
 
 static bool is_version_known(const struct probe_peer *p)
 {
-    return p->seen.stage >= CLIENT_RESPONDED && p->seen.peer.format != 0;
+    return p->status.stage >= CLIENT_RESPONDED && p->status.peer.format != 0;
 }
 
 static const char *key_text(const struct probe_peer *p, bool insecure)
@@ -166,15 +166,15 @@ static json_t *peer_json(const struct probe_peer *p, bool insecure)
     json_object_set_new(o, "result", json_string(probe_result_name(p->result)));
     json_object_set_new(o, "why", text_or_null(p->why));
     json_object_set_new(o, "todo", text_or_null(remedy_of(p)));
-    json_object_set_new(o, "reached", json_boolean(p->seen.stage >= CLIENT_CONNECTED));
-    json_object_set_new(o, "handshake", json_boolean(p->seen.stage >= CLIENT_HANDSHAKE_DONE));
+    json_object_set_new(o, "reached", json_boolean(p->status.stage >= CLIENT_CONNECTED));
+    json_object_set_new(o, "handshake", json_boolean(p->status.stage >= CLIENT_HANDSHAKE_DONE));
     json_object_set_new(o, "admitted", json_boolean(p->result == PROBE_OK));
     json_object_set_new(o, "key",
                         p->result == PROBE_OK ? json_string(key_text(p, insecure)) : json_null());
     json_object_set_new(o, "proto_min",
-                        is_version_known(p) ? json_integer(p->seen.peer.proto_min) : json_null());
+                        is_version_known(p) ? json_integer(p->status.peer.proto_min) : json_null());
     json_object_set_new(o, "proto_max",
-                        is_version_known(p) ? json_integer(p->seen.peer.proto_max) : json_null());
+                        is_version_known(p) ? json_integer(p->status.peer.proto_max) : json_null());
     json_object_set_new(o, "pings", json_integer(p->rtts_n));
     if (p->result == PROBE_OK) {
         json_object_set_new(o, "rtt_p50_ms", json_real(to_ms(rtt_percentile(p, 50))));
@@ -233,8 +233,8 @@ static void print_node(struct buf *out, const struct probe_peer *p)
                                          : ulid_text(&i->cluster).s);
     print_title(out, "version");
     safe_line(out, i->version);
-    buf_printf(out, ", protocol %u to %u (here %d to %d)\n", (unsigned)p->seen.peer.proto_min,
-               (unsigned)p->seen.peer.proto_max, FRAME_PROTO_MIN, FRAME_PROTO_MAX);
+    buf_printf(out, ", protocol %u to %u (here %d to %d)\n", (unsigned)p->status.peer.proto_min,
+               (unsigned)p->status.peer.proto_max, FRAME_PROTO_MIN, FRAME_PROTO_MAX);
 }
 
 static void print_members(struct buf *out, const struct probe_peer *p)
@@ -318,9 +318,9 @@ static void print_failure(struct buf *out, const struct probe_peer *p)
     buf_str(out, "  ");
     safe_line(out, bytes_str(p->why));
     buf_printf(out, "\n  to do: %s\n", remedy_of(p));
-    if (p->seen.stage >= CLIENT_CONNECTED && p->seen.stage < CLIENT_HANDSHAKE_DONE)
+    if (p->status.stage >= CLIENT_CONNECTED && p->status.stage < CLIENT_HANDSHAKE_DONE)
         buf_str(out, "  reached: yes, handshake: no\n");
-    else if (p->seen.stage >= CLIENT_HANDSHAKE_DONE)
+    else if (p->status.stage >= CLIENT_HANDSHAKE_DONE)
         buf_str(out, "  reached: yes, handshake: yes\n");
 }
 

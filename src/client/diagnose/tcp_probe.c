@@ -33,7 +33,7 @@ static int connect_with_timeout(const struct addrinfo *ai)
     if (!ok && errno == EINPROGRESS) {
         struct pollfd p = {.fd = fd, .events = POLLOUT};
 
-        ok = poll(&p, 1, CONNECT_MS) == 1 && tcp_result(fd) == 0;
+        ok = poll(&p, 1, CONNECT_MS) == 1 && tcp_connect_result(fd) == 0;
     }
     if (ok)
         return fd;

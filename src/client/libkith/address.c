@@ -24,14 +24,14 @@ static size_t count_char(struct bytes text, char c)
 }
 
 /* A decimal port, 1 to 65535. */
-static bool port_ok(struct bytes text)
+static bool is_valid_port(struct bytes text)
 {
     uint64_t port;
 
     return ascii_read_number(text, UINT16_MAX, &port) && port >= 1;
 }
 
-static bool host_ok(struct bytes text)
+static bool is_valid_host(struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++)
         if (text.data[i] <= ' ' || text.data[i] == 0x7f || strchr("/@#?\\", text.data[i]))
@@ -67,7 +67,7 @@ static bool split_host_port(struct bytes text, struct bytes *host, struct bytes 
     return port->len > 0;
 }
 
-int address_uri(struct buf *out, struct bytes text)
+int address_to_uri(struct buf *out, struct bytes text)
 {
     struct bytes host, port;
 
@@ -81,8 +81,8 @@ int address_uri(struct buf *out, struct bytes text)
         buf_printf(out, "ipc://" BYTES_FMT, BYTES_ARG(text));
         return 0;
     }
-    if (!text.len || !split_host_port(text, &host, &port) || !host_ok(host) ||
-        (port.len && !port_ok(port)))
+    if (!text.len || !split_host_port(text, &host, &port) || !is_valid_host(host) ||
+        (port.len && !is_valid_port(port)))
         return ADDRESS_BAD;
     bool ipv6 = memchr(host.data, ':', host.len) != NULL;
 

@@ -10,7 +10,7 @@ enum { ADDRESS_BAD = 1 };
  * [tcp://]HOST[:PORT] becomes tcp://HOST:PORT, with the default port if none is given. An IPv6 address may have
  * brackets. Returns 0 or ADDRESS_BAD.
  */
-int address_uri(struct buf *out, struct bytes text);
+int address_to_uri(struct buf *out, struct bytes text);
 
 /* The path of an ipc:// endpoint, NUL-terminated within `uri`; NULL for another kind. */
 const char *address_ipc_path(const char *uri);

@@ -32,7 +32,7 @@ enum { ABSENT = -1, DISCONNECTED = -2 };
 
 struct kith_cache {
     struct kith_reader *reader;
-    char *service, *password, *warm;
+    char *service, *password, *warm_key;
     struct tier *tier;
     pthread_mutex_t lock; /* protects the fields below, except the atomic ones */
     struct resp redis;
@@ -145,32 +145,32 @@ struct hot_keys {
 
 static void append_hot_key(void *arg, const void *key, size_t len)
 {
-    struct hot_keys *n = arg;
+    struct hot_keys *hot = arg;
 
-    if (len > WARM_KEY_LEN_MAX || n->len + len + 1 > sizeof(n->text))
+    if (len > WARM_KEY_LEN_MAX || hot->len + len + 1 > sizeof(hot->text))
         return;
-    n->text[n->len++] = (char)len;
-    memcpy(n->text + n->len, key, len);
-    n->len += len;
+    hot->text[hot->len++] = (char)len;
+    memcpy(hot->text + hot->len, key, len);
+    hot->len += len;
 }
 
 static bool save_hot_keys(struct kith_cache *c)
 {
-    struct hot_keys *n = c->warm ? malloc(sizeof(*n)) : NULL;
+    struct hot_keys *hot = c->warm_key ? malloc(sizeof(*hot)) : NULL;
     struct resp_value done;
     bool ok = true;
 
     c->next_save_us = now_us() + SAVE_HOT_KEYS_US;
-    if (!n)
+    if (!hot)
         return true;
-    n->len = 0;
-    tier_hottest(c->tier, WARM_KEYS, append_hot_key, n);
-    if (n->len) {
-        resp_add(&c->redis, 3, (const void *[]){"SET", c->warm, n->text},
-                 (size_t[]){3, strlen(c->warm), n->len});
+    hot->len = 0;
+    tier_visit_hottest(c->tier, WARM_KEYS, append_hot_key, hot);
+    if (hot->len) {
+        resp_add(&c->redis, 3, (const void *[]){"SET", c->warm_key, hot->text},
+                 (size_t[]){3, strlen(c->warm_key), hot->len});
         ok = resp_send(&c->redis) && read_response(c, &done);
     }
-    free(n);
+    free(hot);
     return ok;
 }
 
@@ -180,9 +180,9 @@ static bool warm_up(struct kith_cache *c)
     struct resp_value found;
     char none[1];
 
-    if (!c->warm)
+    if (!c->warm_key)
         return true;
-    queue_command(c, 2, (const char *[]){"GET", c->warm});
+    queue_command(c, 2, (const char *[]){"GET", c->warm_key});
     if (!resp_send(&c->redis) || !read_response(c, &found))
         return false;
     size_t len = found.kind == RESP_BYTES ? found.len : 0;
@@ -262,7 +262,7 @@ struct kith_cache *kith_cache_open(struct kith_reader *k, const char *service,
     *c = (struct kith_cache){.reader = k,
                              .service = strdup(service),
                              .password = copy_text(o.password),
-                             .warm = copy_text(o.warm ? o.warm : DEFAULT_WARM_KEY),
+                             .warm_key = copy_text(o.warm ? o.warm : DEFAULT_WARM_KEY),
                              .tier = tier_new(o.entries ? o.entries : DEFAULT_ENTRIES,
                                               o.bytes ? o.bytes : DEFAULT_BYTES),
                              .redis = {.fd = -1,
@@ -288,7 +288,7 @@ void kith_cache_close(struct kith_cache *c)
     pthread_mutex_destroy(&c->lock);
     free(c->service);
     free(c->password);
-    free(c->warm);
+    free(c->warm_key);
     free(c);
 }
 

@@ -16,7 +16,7 @@
 
 struct entry {
     uint64_t hash;
-    int64_t until_us;
+    int64_t expires_us;
     uint32_t key_len, value_len;
     uint8_t bytes[]; /* key, value */
 };
@@ -74,7 +74,7 @@ void tier_free(struct tier *t)
     free(t);
 }
 
-static uint64_t mix(uint64_t a, uint64_t b)
+static uint64_t mix_hash(uint64_t a, uint64_t b)
 {
     __uint128_t all =
         (__uint128_t)(a ^ UINT64_C(0x9e3779b97f4a7c15)) * (b ^ UINT64_C(0xbf58476d1ce4e5b9));
@@ -89,18 +89,18 @@ uint64_t tier_hash(const struct tier *t, const void *key, size_t len)
 
     for (; len >= sizeof(word); len -= sizeof(word), at += sizeof(word)) {
         memcpy(&word, at, sizeof(word));
-        h = mix(h, word);
+        h = mix_hash(h, word);
     }
     word = 0;
     memcpy(&word, at, len);
-    return mix(mix(h, word), t->seed);
+    return mix_hash(mix_hash(h, word), t->seed);
 }
 
 /* ---- frequency estimates (count-min sketch) ---- */
 
 static uint8_t *line_of(const struct tier *t, uint64_t hash)
 {
-    return t->counters + mix(hash, 1) % t->lines_n * LINE;
+    return t->counters + mix_hash(hash, 1) % t->lines_n * LINE;
 }
 
 /* Each row uses six bits of the hash to select a counter in the key's line. */
@@ -127,14 +127,14 @@ static unsigned estimate_frequency(const struct tier *t, uint64_t hash)
 static void record_access(struct tier *t, uint64_t hash)
 {
     uint8_t *line = line_of(t, hash);
-    unsigned least = estimate_frequency(t, hash);
+    unsigned lowest = estimate_frequency(t, hash);
     uint64_t sequence = __atomic_fetch_add(&t->accesses, 1, __ATOMIC_RELAXED);
 
-    for (int row = 0; row < ROWS && least < COUNT_MAX; row++) {
+    for (int row = 0; row < ROWS && lowest < COUNT_MAX; row++) {
         uint8_t *at = &line[counter_index(hash, row)];
 
-        if (__atomic_load_n(at, __ATOMIC_RELAXED) == least)
-            __atomic_store_n(at, (uint8_t)(least + 1), __ATOMIC_RELAXED);
+        if (__atomic_load_n(at, __ATOMIC_RELAXED) == lowest)
+            __atomic_store_n(at, (uint8_t)(lowest + 1), __ATOMIC_RELAXED);
     }
     if (sequence % HALVE_EVERY == 0) {
         uint8_t *old = &t->counters[sequence / HALVE_EVERY % (t->lines_n * LINE)];
@@ -195,7 +195,7 @@ long tier_get(struct tier *t, uint64_t hash, const void *key, size_t len, void *
     struct set *s = lock_set(t, hash, &lock);
     int way = find_way(s, hash, key, len);
 
-    if (way >= 0 && s->entries[way]->until_us <= now_us) {
+    if (way >= 0 && s->entries[way]->expires_us <= now_us) {
         remove_entry(t, s, way);
     } else if (way >= 0) {
         const struct entry *e = s->entries[way];
@@ -211,7 +211,7 @@ long tier_get(struct tier *t, uint64_t hash, const void *key, size_t len, void *
  * key. */
 static int choose_victim(struct tier *t, struct set *s, uint64_t hash)
 {
-    unsigned least = estimate_frequency(t, hash);
+    unsigned lowest = estimate_frequency(t, hash);
     int ret = -1;
 
     for (int way = 0; way < TIER_WAYS; way++) {
@@ -219,8 +219,8 @@ static int choose_victim(struct tier *t, struct set *s, uint64_t hash)
             return way;
         unsigned frequency = estimate_frequency(t, s->entries[way]->hash);
 
-        if (frequency < least) {
-            least = frequency;
+        if (frequency < lowest) {
+            lowest = frequency;
             ret = way;
         }
     }
@@ -235,7 +235,7 @@ static void evict_to_fit(struct tier *t)
          tries++) {
         uint64_t at = __atomic_fetch_add(&t->hand, 1, __ATOMIC_RELAXED) % t->sets_n;
         struct set *s = &t->sets[at];
-        unsigned least = COUNT_MAX + 1;
+        unsigned lowest = COUNT_MAX + 1;
         int way = -1;
 
         pthread_mutex_lock(&t->locks[at % LOCKS]);
@@ -243,8 +243,8 @@ static void evict_to_fit(struct tier *t)
             unsigned frequency =
                 s->entries[i] ? estimate_frequency(t, s->entries[i]->hash) : COUNT_MAX + 1;
 
-            if (frequency < least) {
-                least = frequency;
+            if (frequency < lowest) {
+                lowest = frequency;
                 way = i;
             }
         }
@@ -255,14 +255,14 @@ static void evict_to_fit(struct tier *t)
 }
 
 static struct entry *new_entry(uint64_t hash, const void *key, size_t len, const void *value,
-                               size_t value_len, int64_t until_us)
+                               size_t value_len, int64_t expires_us)
 {
     struct entry *e = malloc(sizeof(*e) + len + value_len);
 
     if (!e)
         return NULL;
     e->hash = hash;
-    e->until_us = until_us;
+    e->expires_us = expires_us;
     e->key_len = (uint32_t)len;
     e->value_len = (uint32_t)value_len;
     memcpy(e->bytes, key, len);
@@ -271,13 +271,13 @@ static struct entry *new_entry(uint64_t hash, const void *key, size_t len, const
 }
 
 void tier_put(struct tier *t, uint64_t hash, const void *key, size_t len, const void *value,
-              size_t value_len, int64_t until_us)
+              size_t value_len, int64_t expires_us)
 {
     pthread_mutex_t *lock;
 
     if (len + value_len > t->bytes_max / TIER_WAYS || len + value_len > UINT32_MAX / 2)
         return; /* it would evict too many entries */
-    struct entry *e = new_entry(hash, key, len, value, value_len, until_us);
+    struct entry *e = new_entry(hash, key, len, value, value_len, expires_us);
 
     if (!e)
         return;
@@ -331,8 +331,8 @@ uint32_t tier_count(const struct tier *t)
 /* ---- hottest keys ---- */
 
 /* The first pass builds a histogram of the estimates to find a threshold. The second visits the keys that reach it. */
-void tier_hottest(struct tier *t, uint32_t max,
-                  void (*visit)(void *arg, const void *key, size_t len), void *arg)
+void tier_visit_hottest(struct tier *t, uint32_t max,
+                        void (*visit)(void *arg, const void *key, size_t len), void *arg)
 {
     uint32_t histogram[COUNT_MAX + 1] = {0}, sum = 0, taken = 0;
     unsigned threshold = COUNT_MAX;

@@ -28,13 +28,13 @@ long tier_get(struct tier *t, uint64_t hash, const void *key, size_t len, void *
               int64_t now_us);
 /* The entry expires at `expires_us`, or never for INT64_MAX. The admission policy may reject it. */
 void tier_put(struct tier *t, uint64_t hash, const void *key, size_t len, const void *value,
-              size_t value_len, int64_t until_us);
+              size_t value_len, int64_t expires_us);
 void tier_drop(struct tier *t, uint64_t hash, const void *key, size_t len);
 void tier_clear(struct tier *t);
 uint32_t tier_count(const struct tier *t);
 
 /* Calls `visit` for up to `max` of the most requested keys, approximately, with a lock held. */
-void tier_hottest(struct tier *t, uint32_t max,
-                  void (*visit)(void *arg, const void *key, size_t len), void *arg);
+void tier_visit_hottest(struct tier *t, uint32_t max,
+                        void (*visit)(void *arg, const void *key, size_t len), void *arg);
 
 #endif

@@ -37,7 +37,7 @@ struct kith_client {
     struct buf frame;         /* scratch */
     struct arena mem;         /* holds the identity and the token */
     char *why;
-    struct client_status seen;
+    struct client_status status;
 };
 
 static enum kith_client_result set_error(struct kith_client *c, enum kith_client_result result,
@@ -58,7 +58,7 @@ static enum kith_client_result set_error(struct kith_client *c, enum kith_client
     return result;
 }
 
-static struct ulid fresh_id(void)
+static struct ulid generate_id(void)
 {
     struct timespec now;
     struct ulid id;
@@ -85,7 +85,7 @@ static enum kith_client_result find_address(struct kith_client *c,
 
     if (!text || !*text)
         text = KITH_DEFAULT_ADDRESS;
-    if (address_uri(&c->uri, bytes_str(text)))
+    if (address_to_uri(&c->uri, bytes_str(text)))
         return set_error(c, KITH_CLIENT_BAD_ADDRESS,
                          "'%s' is not an address: give HOST, HOST:PORT or the path of a daemon's "
                          "socket",
@@ -152,15 +152,15 @@ static enum kith_client_result read_token(struct kith_client *c, const char *tex
  * can connect with a random key. Returns false for other tokens. */
 static bool make_ephemeral_key(struct kith_client *c)
 {
-    struct bearer_origin place;
+    struct bearer_origin origin;
     struct bearer_secret secret;
 
-    if (!bearer_read(&place, &secret, c->token) || key32_is_zero(&place.ring_public))
+    if (!bearer_read(&origin, &secret, c->token) || key32_is_zero(&origin.ring_public))
         return false;
     keys_wipe(&secret, sizeof(secret));
     while (getrandom(&c->identity.seed, sizeof(c->identity.seed), 0) != sizeof(c->identity.seed))
         ;
-    c->identity.ring_public = place.ring_public;
+    c->identity.ring_public = origin.ring_public;
     return true;
 }
 
@@ -171,8 +171,8 @@ static enum kith_client_result start_link(struct kith_client *c, bool keyed)
 
     if (keyed) {
         keys_init();
-        keys_sign_pair(&pair, &c->identity.seed);
-        keys_curve_pair(&keys.own, &pair);
+        keys_make_sign_pair(&pair, &c->identity.seed);
+        keys_make_curve_pair(&keys.own, &pair);
         keys.ring_public = c->identity.ring_public;
         keys_wipe(&pair, sizeof(pair));
     }
@@ -303,18 +303,18 @@ static enum kith_client_result await_frame(struct kith_client *c, uint64_t corre
         }
         int bad = frame_unpack(ret, in, &c->envelope.cluster, &err);
 
-        c->seen.peer = ret->envelope;
-        c->seen.frame_problem = bad;
-        if (bad != FRAME_GARBAGE && bad != FRAME_SIZE)
-            c->seen.stage = CLIENT_RESPONDED;
-        if (bad == FRAME_PROTO)
+        c->status.peer = ret->envelope;
+        c->status.frame_problem = bad;
+        if (bad != FRAME_GARBAGE && bad != FRAME_TOO_LARGE)
+            c->status.stage = CLIENT_RESPONDED;
+        if (bad == FRAME_BAD_PROTO)
             return set_error(
                 c, KITH_CLIENT_REFUSED,
                 "%s speaks protocol versions %u to %u and this program %d to %d: update "
                 "the older one",
                 name_of(c), (unsigned)ret->envelope.proto_min, (unsigned)ret->envelope.proto_max,
                 FRAME_PROTO_MIN, FRAME_PROTO_MAX);
-        if (bad == FRAME_CLUSTER)
+        if (bad == FRAME_WRONG_CLUSTER)
             return set_error(c, KITH_CLIENT_REFUSED,
                              "%s belongs to another cluster: check the address", name_of(c));
         if (bad)
@@ -387,30 +387,30 @@ static enum kith_client_result open_connection(struct kith_client *c,
     if (!r)
         r = await_connection(c, deadline_us);
     if (!r)
-        c->seen.stage = CLIENT_HANDSHAKE_DONE;
+        c->status.stage = CLIENT_HANDSHAKE_DONE;
     if (!r && keyed && !ephemeral)
         r = exchange_hello(c, deadline_us);
     if (!r)
-        c->seen.stage = CLIENT_OPEN;
+        c->status.stage = CLIENT_OPEN;
     return r;
 }
 
 struct client_status client_get_status(const struct kith_client *c)
 {
-    return c->seen;
+    return c->status;
 }
 
-void client_trace(struct kith_client *c, const struct ulid *id)
+void client_set_trace(struct kith_client *c, const struct ulid *id)
 {
     c->envelope.trace = *id;
 }
 
 static void save_link_history(struct kith_client *c)
 {
-    c->seen.state = link_state(c->link);
-    c->seen.history = link_history(c->link);
-    if (c->seen.stage == CLIENT_UNCONNECTED && c->seen.history.connected)
-        c->seen.stage = CLIENT_CONNECTED;
+    c->status.state = link_state(c->link);
+    c->status.history = link_history(c->link);
+    if (c->status.stage == CLIENT_UNCONNECTED && c->status.history.connected)
+        c->status.stage = CLIENT_CONNECTED;
 }
 
 struct kith_client *kith_client_open(const struct kith_client_options *options,
@@ -435,8 +435,8 @@ struct kith_client *client_open_named(const struct kith_client_options *options,
     buf_str(&c->name, name ? name : "");
     c->wait = options->wait;
     c->envelope = (struct envelope){.format = FRAME_FORMAT,
-                                    .sender = fresh_id(),
-                                    .boot = fresh_id(),
+                                    .sender = generate_id(),
+                                    .boot = generate_id(),
                                     .proto_min = FRAME_PROTO_MIN,
                                     .proto_max = FRAME_PROTO_MAX};
     if (options->any_version) {

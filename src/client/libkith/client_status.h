@@ -21,7 +21,7 @@ struct client_status {
     enum link_state state;
     struct link_history history;
     struct envelope peer; /* envelope of the last received frame */
-    int frame_problem;    /* that frame's error, such as FRAME_CLUSTER or FRAME_PROTO */
+    int frame_problem;    /* that frame's error, such as FRAME_WRONG_CLUSTER or FRAME_BAD_PROTO */
 };
 
 /* Like kith_client_open(), but error messages use `name` for the peer unless it is NULL. */
@@ -32,6 +32,6 @@ struct kith_client *client_new_failed(const char *why);
 
 struct client_status client_get_status(const struct kith_client *client);
 /* Sets the trace id of later requests. Zero clears it. */
-void client_trace(struct kith_client *client, const struct ulid *id);
+void client_set_trace(struct kith_client *client, const struct ulid *id);
 
 #endif

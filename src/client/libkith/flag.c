@@ -26,13 +26,13 @@ static int read_flag(struct kith_reader *k, const char *flag, const struct kith_
     struct lookup_name name = lookup_name(FLAG_SPACE, 1, flag, strlen(flag));
     struct flag_context context = convert_context(who);
     struct flag_choice choice;
-    struct mapper_ref use;
-    int problem = mapper_enter(k->mapper, name.hash, &use);
+    struct mapper_ref ref;
+    int problem = mapper_enter(k->mapper, name.hash, &ref);
 
     if (problem)
         return reader_error(problem);
-    problem = lookup_flag(use.map, &name, &context, &choice, text, size);
-    mapper_leave(k->mapper, &use);
+    problem = lookup_flag_evaluate(ref.map, &name, &context, &choice, text, size);
+    mapper_leave(k->mapper, &ref);
     if (problem)
         return reader_error(problem);
     *ret = (struct kith_flag){.type = (enum kith_flag_type)choice.kind,

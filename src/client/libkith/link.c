@@ -130,13 +130,13 @@ static enum link_state state_after(enum link_state before, uint16_t event)
     }
 }
 
-static void record_protocol_error(struct link_history *s, uint32_t code)
+static void record_protocol_error(struct link_history *history, uint32_t code)
 {
     if (code == ZMQ_PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH)
-        s->mechanism_mismatch = true;
+        history->mechanism_mismatch = true;
     else if ((code & ZMQ_PROTOCOL_ERROR_ZMTP_UNSPECIFIED) &&
              code < ZMQ_PROTOCOL_ERROR_ZMTP_CRYPTOGRAPHIC)
-        s->not_zeromq = true;
+        history->not_zeromq = true;
 }
 
 /* libzmq 4.3.4 reports the WebSocket handshake with the same event as the ZeroMQ handshake that follows. */

@@ -37,7 +37,7 @@ static int copy_endpoints(const struct lookup_row_ref *row, const struct kith_fi
             return KITH_TORN;
         if (!reader_matches(row, &e, filter))
             continue;
-        if ((size_t)count < max && !reader_copy(row, &e, &out[count]))
+        if ((size_t)count < max && !reader_copy_endpoint(row, &e, &out[count]))
             return KITH_TORN;
         count++;
     }
@@ -56,7 +56,7 @@ static int read_service(const struct lookup_map *map, const struct lookup_name *
         if (problem)
             return reader_error(problem);
         count = row.gone ? KITH_UNKNOWN : copy_endpoints(&row, filter, out, max);
-    } while (!lookup_unchanged(&row));
+    } while (!lookup_is_unchanged(&row));
     return count;
 }
 
@@ -64,16 +64,16 @@ int kith_lookup(struct kith_reader *k, const char *service, const struct kith_fi
                 struct kith_endpoint *out, size_t max, int64_t *age_us)
 {
     struct lookup_name name = reader_name(filter ? filter->space : NULL, service);
-    struct mapper_ref use;
-    int problem = mapper_enter(k->mapper, name.hash, &use);
+    struct mapper_ref ref;
+    int problem = mapper_enter(k->mapper, name.hash, &ref);
 
     if (problem)
         return reader_error(problem);
-    int count = read_service(use.map, &name, filter, out, max);
+    int count = read_service(ref.map, &name, filter, out, max);
 
     if (age_us)
-        *age_us = use.age_us;
-    mapper_leave(k->mapper, &use);
+        *age_us = ref.age_us;
+    mapper_leave(k->mapper, &ref);
     return count;
 }
 
@@ -86,16 +86,16 @@ static int read_slot(const struct lookup_map *map, uint64_t i, struct kith_servi
     bool good;
 
     do {
-        int problem = lookup_at(map, i, &row);
+        int problem = lookup_row_at(map, i, &row);
 
         if (problem)
             return problem;
         good = row.space_len <= LOOKUP_NAME_MAX && row.name_len <= LOOKUP_NAME_MAX &&
-               lookup_text(&row, lookup_row_space(&row), ret->space) &&
-               lookup_text(&row, lookup_row_name(&row), ret->name);
+               lookup_copy_text(&row, lookup_row_space(&row), ret->space) &&
+               lookup_copy_text(&row, lookup_row_name(&row), ret->name);
         ret->endpoints = row.endpoints;
         ret->index = row.stamp;
-    } while (!lookup_unchanged(&row));
+    } while (!lookup_is_unchanged(&row));
     if (!good)
         return LOOKUP_TORN;
     return row.gone ? LOOKUP_NONE : 0;
@@ -103,17 +103,17 @@ static int read_slot(const struct lookup_map *map, uint64_t i, struct kith_servi
 
 int kith_next(struct kith_reader *k, struct kith_cursor *cursor, struct kith_service *ret)
 {
-    struct mapper_ref use;
-    int problem = mapper_enter(k->mapper, 0, &use);
+    struct mapper_ref ref;
+    int problem = mapper_enter(k->mapper, 0, &ref);
 
     if (problem)
         return reader_error(problem);
-    if (cursor->generation != use.map->generation)
-        *cursor = (struct kith_cursor){.generation = use.map->generation};
+    if (cursor->generation != ref.map->generation)
+        *cursor = (struct kith_cursor){.generation = ref.map->generation};
     problem = LOOKUP_NONE;
-    while (problem == LOOKUP_NONE && cursor->at < use.map->slots)
-        problem = read_slot(use.map, cursor->at++, ret);
-    mapper_leave(k->mapper, &use);
+    while (problem == LOOKUP_NONE && cursor->at < ref.map->slots)
+        problem = read_slot(ref.map, cursor->at++, ret);
+    mapper_leave(k->mapper, &ref);
     return problem == LOOKUP_NONE ? KITH_END : problem ? reader_error(problem) : 0;
 }
 
@@ -128,7 +128,8 @@ static int64_t now_ms(void)
 }
 
 /* *ret is 0 for an absent service. */
-static int index_of(const struct lookup_map *map, const struct lookup_name *name, uint64_t *ret)
+static int read_change_index(const struct lookup_map *map, const struct lookup_name *name,
+                             uint64_t *ret)
 {
     struct lookup_row_ref row;
     int problem;
@@ -136,7 +137,7 @@ static int index_of(const struct lookup_map *map, const struct lookup_name *name
     do {
         problem = lookup_find(map, name, &row);
         *ret = problem || row.gone ? 0 : row.stamp;
-    } while (!problem && !lookup_unchanged(&row));
+    } while (!problem && !lookup_is_unchanged(&row));
     return problem == LOOKUP_TORN ? KITH_TORN : 0;
 }
 
@@ -161,25 +162,25 @@ static void sleep_on(const uint64_t *word, uint64_t value, int64_t ms)
 static int watch_once(struct kith_reader *k, const struct lookup_name *name, uint64_t *index,
                       int64_t ms)
 {
-    struct mapper_ref use;
-    int problem = mapper_enter(k->mapper, 0, &use);
-    uint64_t now;
+    struct mapper_ref ref;
+    int problem = mapper_enter(k->mapper, 0, &ref);
+    uint64_t current;
 
     if (problem)
         return reader_error(problem);
     /* Read the futex word first, so that any later change ends the sleep. */
-    const uint64_t *word = lookup_watch_word(use.map, name);
+    const uint64_t *word = lookup_watch_word(ref.map, name);
     uint64_t value = lookup_get_acquire(word);
-    int error = index_of(use.map, name, &now);
+    int error = read_change_index(ref.map, name, &current);
 
-    if (!error && now == *index) {
+    if (!error && current == *index) {
         error = KITH_TIMED_OUT;
         /* A retired file gets no more wake-ups, so poll for its replacement. */
-        sleep_on(word, value, ms > RETRY_MS && lookup_map_retired(use.map) ? RETRY_MS : ms);
+        sleep_on(word, value, ms > RETRY_MS && lookup_map_is_retired(ref.map) ? RETRY_MS : ms);
     } else if (!error) {
-        *index = now;
+        *index = current;
     }
-    mapper_leave(k->mapper, &use);
+    mapper_leave(k->mapper, &ref);
     return error;
 }
 

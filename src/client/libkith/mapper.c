@@ -29,44 +29,44 @@ struct mapper {
 
 struct mapper *mapper_new(const char *path)
 {
-    struct mapper *h = calloc(1, sizeof(*h));
+    struct mapper *m = calloc(1, sizeof(*m));
     void *shared =
         /* cppcheck-suppress invalidFunctionArg ; it is -1 when there is no file */
-        mmap(NULL, sizeof(*h->shared), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+        mmap(NULL, sizeof(*m->shared), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
     if (shared != MAP_FAILED)
-        madvise(shared, sizeof(*h->shared), MADV_WIPEONFORK);
-    if (!h || shared == MAP_FAILED || !(h->path = strdup(path))) {
+        madvise(shared, sizeof(*m->shared), MADV_WIPEONFORK);
+    if (!m || shared == MAP_FAILED || !(m->path = strdup(path))) {
         if (shared != MAP_FAILED)
-            munmap(shared, sizeof(*h->shared));
-        free(h);
+            munmap(shared, sizeof(*m->shared));
+        free(m);
         return NULL;
     }
-    h->shared = shared;
-    h->current = NONE;
-    h->problem = LOOKUP_ABSENT;
-    return h;
+    m->shared = shared;
+    m->current = NONE;
+    m->problem = LOOKUP_ABSENT;
+    return m;
 }
 
-void mapper_free(struct mapper *h)
+void mapper_free(struct mapper *m)
 {
-    if (!h)
+    if (!m)
         return;
     for (unsigned i = 0; i < MAPPER_SLOTS; i++) {
-        if (h->occupied[i])
-            lookup_map_close(&h->maps[i]);
+        if (m->occupied[i])
+            lookup_map_close(&m->maps[i]);
     }
-    munmap(h->shared, sizeof(*h->shared));
-    free(h->path);
-    free(h);
+    munmap(m->shared, sizeof(*m->shared));
+    free(m->path);
+    free(m);
 }
 
 /* ---- replacing ---- */
 
-static bool in_use(const struct mapper *h, unsigned slot)
+static bool is_in_use(const struct mapper *m, unsigned slot)
 {
     for (unsigned i = 0; i < MAPPER_SHARDS; i++) {
-        if (__atomic_load_n(&h->shared->counters[slot][i].readers, __ATOMIC_SEQ_CST))
+        if (__atomic_load_n(&m->shared->counters[slot][i].readers, __ATOMIC_SEQ_CST))
             return true;
     }
     return false;
@@ -74,63 +74,64 @@ static bool in_use(const struct mapper *h, unsigned slot)
 
 /* Unmaps old mappings without readers. A reader that increments a count after this check finds that the slot is not
  * current, and retries without reading. */
-static void unmap_unused(struct mapper *h)
+static void unmap_unused(struct mapper *m)
 {
     for (unsigned i = 0; i < MAPPER_SLOTS; i++) {
-        if (!h->occupied[i] || i == __atomic_load_n(&h->current, __ATOMIC_SEQ_CST) || in_use(h, i))
+        if (!m->occupied[i] || i == __atomic_load_n(&m->current, __ATOMIC_SEQ_CST) ||
+            is_in_use(m, i))
             continue;
         /* Cleared first, so that a fork() in between leaks the mapping instead of unmapping it twice. */
-        h->occupied[i] = false;
-        lookup_map_close(&h->maps[i]);
+        m->occupied[i] = false;
+        lookup_map_close(&m->maps[i]);
     }
 }
 
-static unsigned find_free_slot(const struct mapper *h)
+static unsigned find_free_slot(const struct mapper *m)
 {
     for (unsigned i = 0; i < MAPPER_SLOTS; i++) {
-        if (!h->occupied[i])
+        if (!m->occupied[i])
             return i;
     }
     return NONE;
 }
 
 /* Returns false if no slot is free or the file cannot be mapped. */
-static bool map_new_file(struct mapper *h)
+static bool map_new_file(struct mapper *m)
 {
     struct lookup_map map;
-    unsigned slot = find_free_slot(h);
+    unsigned slot = find_free_slot(m);
 
     if (slot == NONE)
         return false;
-    int problem = lookup_map_open(&map, h->path);
+    int problem = lookup_map_open(&map, m->path);
 
     if (problem) {
-        __atomic_store_n(&h->problem, problem, __ATOMIC_RELAXED);
+        __atomic_store_n(&m->problem, problem, __ATOMIC_RELAXED);
         return false;
     }
-    h->maps[slot] = map;
-    h->occupied[slot] = true;
-    __atomic_store_n(&h->current, slot, __ATOMIC_SEQ_CST);
+    m->maps[slot] = map;
+    m->occupied[slot] = true;
+    __atomic_store_n(&m->current, slot, __ATOMIC_SEQ_CST);
     return true;
 }
 
 /* Switches to the file at the path if it is a new one. Returns immediately if another thread is doing so. */
-static void replace_mapping(struct mapper *h, bool retired, int64_t now_us)
+static void replace_mapping(struct mapper *m, bool retired, int64_t now_us)
 {
-    if (__atomic_exchange_n(&h->shared->replacing, 1, __ATOMIC_ACQUIRE))
+    if (__atomic_exchange_n(&m->shared->replacing, 1, __ATOMIC_ACQUIRE))
         return;
-    uint32_t current = h->current;
+    uint32_t current = m->current;
     bool found = false;
 
-    unmap_unused(h);
-    if (current == NONE || lookup_map_replaced(&h->maps[current], h->path))
-        found = map_new_file(h);
-    unmap_unused(h);
+    unmap_unused(m);
+    if (current == NONE || lookup_map_is_replaced(&m->maps[current], m->path))
+        found = map_new_file(m);
+    unmap_unused(m);
     if (!found)
-        __atomic_store_n(&h->next_check_us[retired],
+        __atomic_store_n(&m->next_check_us[retired],
                          now_us + (retired ? MAPPER_RETIRED_US : MAPPER_RECHECK_US),
                          __ATOMIC_RELAXED);
-    __atomic_store_n(&h->shared->replacing, 0, __ATOMIC_RELEASE);
+    __atomic_store_n(&m->shared->replacing, 0, __ATOMIC_RELEASE);
 }
 
 /* ---- calls ---- */
@@ -142,55 +143,55 @@ static unsigned shard_of(const void *on_stack)
 }
 
 /* Takes a reference to the current mapping. Returns false if there is none. */
-static bool acquire_current(struct mapper *h, struct mapper_ref *ret)
+static bool acquire_current(struct mapper *m, struct mapper_ref *ret)
 {
     ret->shard = shard_of(ret) % MAPPER_SHARDS;
     for (;;) {
-        ret->slot = __atomic_load_n(&h->current, __ATOMIC_SEQ_CST);
+        ret->slot = __atomic_load_n(&m->current, __ATOMIC_SEQ_CST);
         if (ret->slot == NONE)
             return false;
-        __atomic_fetch_add(&h->shared->counters[ret->slot][ret->shard].readers, 1,
+        __atomic_fetch_add(&m->shared->counters[ret->slot][ret->shard].readers, 1,
                            __ATOMIC_SEQ_CST);
-        if (__atomic_load_n(&h->current, __ATOMIC_SEQ_CST) == ret->slot)
+        if (__atomic_load_n(&m->current, __ATOMIC_SEQ_CST) == ret->slot)
             break;
-        mapper_leave(h, ret);
+        mapper_leave(m, ret);
     }
-    ret->map = &h->maps[ret->slot];
+    ret->map = &m->maps[ret->slot];
     return true;
 }
 
-void mapper_leave(struct mapper *h, const struct mapper_ref *use)
+void mapper_leave(struct mapper *m, const struct mapper_ref *ref)
 {
-    __atomic_fetch_sub(&h->shared->counters[use->slot][use->shard].readers, 1, __ATOMIC_RELEASE);
+    __atomic_fetch_sub(&m->shared->counters[ref->slot][ref->shard].readers, 1, __ATOMIC_RELEASE);
 }
 
-void mapper_force_check(struct mapper *h)
+void mapper_force_check(struct mapper *m)
 {
-    __atomic_store_n(&h->next_check_us[0], 0, __ATOMIC_RELAXED);
-    __atomic_store_n(&h->next_check_us[1], 0, __ATOMIC_RELAXED);
+    __atomic_store_n(&m->next_check_us[0], 0, __ATOMIC_RELAXED);
+    __atomic_store_n(&m->next_check_us[1], 0, __ATOMIC_RELAXED);
 }
 
-int mapper_enter(struct mapper *h, uint64_t hash, struct mapper_ref *ret)
+int mapper_enter(struct mapper *m, uint64_t hash, struct mapper_ref *ret)
 {
-    bool acquired = acquire_current(h, ret), retired = false;
+    bool acquired = acquire_current(m, ret), retired = false;
 
     if (acquired) {
         lookup_prefetch(ret->map, hash);
         ret->age_us = lookup_map_age_us(ret->map);
-        retired = lookup_map_retired(ret->map);
+        retired = lookup_map_is_retired(ret->map);
         if (ret->age_us < MAPPER_STALE_US && !retired)
             return 0;
     }
     int64_t now_us = lookup_boot_us();
 
-    if (now_us >= __atomic_load_n(&h->next_check_us[retired], __ATOMIC_RELAXED)) {
+    if (now_us >= __atomic_load_n(&m->next_check_us[retired], __ATOMIC_RELAXED)) {
         if (acquired)
-            mapper_leave(h, ret);
-        replace_mapping(h, retired, now_us);
-        acquired = acquire_current(h, ret);
+            mapper_leave(m, ret);
+        replace_mapping(m, retired, now_us);
+        acquired = acquire_current(m, ret);
     }
     if (!acquired)
-        return __atomic_load_n(&h->problem, __ATOMIC_RELAXED);
+        return __atomic_load_n(&m->problem, __ATOMIC_RELAXED);
     ret->age_us = lookup_map_age_us(ret->map);
     return 0;
 }

@@ -24,7 +24,7 @@
 struct mapper;
 
 struct mapper *mapper_new(const char *path); /* NULL if out of memory */
-void mapper_free(struct mapper *h);          /* no call may be in progress */
+void mapper_free(struct mapper *m);          /* no call may be in progress */
 
 struct mapper_ref { /* one call's reference to a mapping */
     const struct lookup_map *map;
@@ -34,11 +34,11 @@ struct mapper_ref { /* one call's reference to a mapping */
 
 /* Returns 0 with a reference that must be passed to mapper_leave(), or an enum lookup_problem. `hash` only
  * prefetches the slot of the name to be looked up, so any value is valid. */
-int mapper_enter(struct mapper *h, uint64_t hash, struct mapper_ref *ret);
-void mapper_leave(struct mapper *h, const struct mapper_ref *use);
+int mapper_enter(struct mapper *m, uint64_t hash, struct mapper_ref *ret);
+void mapper_leave(struct mapper *m, const struct mapper_ref *ref);
 
 /* Makes the next call check the path if the mapping is retired or stale, regardless of the last check. A caller that
  * was notified of a change then sees it. */
-void mapper_force_check(struct mapper *h);
+void mapper_force_check(struct mapper *m);
 
 #endif

@@ -27,9 +27,9 @@ struct request { /* the inputs for scoring endpoints */
 
 /* Allocates the statistics on first use; NULL if out of memory. They are wiped in a child of fork(), which has none
  * of its parent's requests in flight. */
-static struct ledger *ledger_of(struct kith_reader *k)
+static struct ledger *ensure_ledger(struct kith_reader *k)
 {
-    struct ledger *l = __atomic_load_n(&k->ledger, __ATOMIC_ACQUIRE), *none = NULL;
+    struct ledger *l = __atomic_load_n(&k->ledger, __ATOMIC_ACQUIRE), *existing = NULL;
 
     if (l)
         return l;
@@ -38,11 +38,11 @@ static struct ledger *ledger_of(struct kith_reader *k)
     if (l == MAP_FAILED)
         return NULL;
     madvise(l, sizeof(*l), MADV_WIPEONFORK);
-    if (__atomic_compare_exchange_n(&k->ledger, &none, l, /* weak= */ false, __ATOMIC_ACQ_REL,
+    if (__atomic_compare_exchange_n(&k->ledger, &existing, l, /* weak= */ false, __ATOMIC_ACQ_REL,
                                     __ATOMIC_ACQUIRE))
         return l;
     munmap(l, sizeof(*l)); /* another thread was first */
-    return none;
+    return existing;
 }
 
 /* Hashes the two halves of an instance id and a port to a nonzero id. */
@@ -83,7 +83,7 @@ static struct balancer_cost score_endpoint(void *ctx, uint32_t i)
     }
     if (!reader_matches(&r->row, &e, r->filter))
         return ineligible;
-    lookup_id(&e, LOOKUP_ENDPOINT_INSTANCE, instance);
+    lookup_copy_id(&e, LOOKUP_ENDPOINT_INSTANCE, instance);
     uint64_t endpoint = endpoint_id(instance, e.port);
 
     if (!r->allow_tried && was_tried(r->call, endpoint))
@@ -117,12 +117,12 @@ static uint32_t choose_by_key(struct request *r)
     uint32_t ret = BALANCER_NONE;
 
     for (uint32_t i = 0; i < r->row.endpoints; i++) {
-        struct balancer_cost o = score_endpoint(r, i);
+        struct balancer_cost score = score_endpoint(r, i);
 
-        if (o.cost == UINT64_MAX || (o.ejected && !best.ejected) ||
-            (o.ejected == best.ejected && o.cost >= best.cost))
+        if (score.cost == UINT64_MAX || (score.ejected && !best.ejected) ||
+            (score.ejected == best.ejected && score.cost >= best.cost))
             continue;
-        best = o;
+        best = score;
         ret = i;
     }
     return ret;
@@ -136,7 +136,7 @@ static int choose_endpoint(struct request *r, struct rng *rng, struct kith_endpo
     uint32_t i = r->key ? choose_by_key(r) : balancer_pick(r->row.endpoints, scorer, r, rng);
 
     if (r->torn || (i != BALANCER_NONE &&
-                    (!lookup_endpoint(&r->row, i, &e) || !reader_copy(&r->row, &e, ret))))
+                    (!lookup_endpoint(&r->row, i, &e) || !reader_copy_endpoint(&r->row, &e, ret))))
         return KITH_TORN;
     return i == BALANCER_NONE ? 0 : (int)r->row.endpoints;
 }
@@ -158,7 +158,7 @@ static int read_row(const struct lookup_map *map, const struct lookup_name *name
             r->allow_tried = true;
             count = choose_endpoint(r, rng, ret);
         }
-    } while (!lookup_unchanged(&r->row));
+    } while (!lookup_is_unchanged(&r->row));
     return count;
 }
 
@@ -177,18 +177,18 @@ static int begin_attempt(struct kith_reader *k, struct ledger *l, const char *se
     struct lookup_name name = reader_name(filter ? filter->space : NULL, service);
     struct request r = {
         .ledger = l, .filter = filter, .call = call, .now_ms = (uint32_t)(now_us / US_PER_MS)};
-    struct mapper_ref use;
+    struct mapper_ref ref;
     struct rng rng;
-    int problem = mapper_enter(k->mapper, name.hash, &use);
+    int problem = mapper_enter(k->mapper, name.hash, &ref);
 
     if (problem)
         return reader_error(problem);
     if (call->key)
         r.key = balancer_hash(call->key, strlen(call->key)) | 1;
     seed_rng(&rng, now_us);
-    int count = read_row(use.map, &name, &r, &rng, &call->endpoint);
+    int count = read_row(ref.map, &name, &r, &rng, &call->endpoint);
 
-    mapper_leave(k->mapper, &use);
+    mapper_leave(k->mapper, &ref);
     if (count <= 0)
         return count;
     uint64_t endpoint = endpoint_id(call->endpoint.instance, call->endpoint.port);
@@ -196,7 +196,7 @@ static int begin_attempt(struct kith_reader *k, struct ledger *l, const char *se
     call->tried[call->tries++] = endpoint;
     call->wait_us = backoff_us(call->tries - 1 + r.allow_tried, &rng);
     call->began_us = now_us + call->wait_us;
-    ledger_begin(l, endpoint, r.now_ms);
+    ledger_begin_request(l, endpoint, r.now_ms);
     if (call->tries == 1)
         ledger_count_request(l, name.hash, r.now_ms);
     return count;
@@ -207,7 +207,7 @@ static int begin_attempt(struct kith_reader *k, struct ledger *l, const char *se
 int kith_pick(struct kith_reader *k, const char *service, const struct kith_filter *filter,
               struct kith_call *call)
 {
-    struct ledger *l = ledger_of(k);
+    struct ledger *l = ensure_ledger(k);
 
     call->tries = 0;
     return l ? begin_attempt(k, l, service, filter, call, lookup_mono_us()) : KITH_SYSTEM;
@@ -223,13 +223,13 @@ void kith_done(struct kith_reader *k, const struct kith_call *call, enum kith_ou
     int64_t now_us = lookup_mono_us(), took_us = now_us - call->began_us;
 
     if (outcome == KITH_DROPPED)
-        ledger_cancel(l, endpoint);
+        ledger_cancel_request(l, endpoint);
     else
-        ledger_end(l, endpoint, (uint32_t)(now_us / US_PER_MS),
-                   took_us < 0            ? 0
-                   : took_us > UINT32_MAX ? UINT32_MAX
-                                          : (uint32_t)took_us,
-                   outcome == KITH_GOOD);
+        ledger_end_request(l, endpoint, (uint32_t)(now_us / US_PER_MS),
+                           took_us < 0            ? 0
+                           : took_us > UINT32_MAX ? UINT32_MAX
+                                                  : (uint32_t)took_us,
+                           outcome == KITH_GOOD);
 }
 
 int kith_retry(struct kith_reader *k, const char *service, const struct kith_filter *filter,

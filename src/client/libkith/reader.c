@@ -86,11 +86,11 @@ const char *kith_error_text(int error)
 
 int kith_problem(struct kith_reader *k)
 {
-    struct mapper_ref use;
-    int problem = mapper_enter(k->mapper, 0, &use);
+    struct mapper_ref ref;
+    int problem = mapper_enter(k->mapper, 0, &ref);
 
     if (problem)
         return reader_error(problem);
-    mapper_leave(k->mapper, &use);
+    mapper_leave(k->mapper, &ref);
     return 0;
 }

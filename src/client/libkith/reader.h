@@ -8,7 +8,7 @@
 #include "core/balance/ledger.h"
 #include "kith/kith.h"
 
-#define READER_SPACE "default"
+#define READER_DEFAULT_NAMESPACE "default"
 
 _Static_assert(KITH_ADDR_SIZE >= lookup_buffer_size(LOOKUP_ADDR_MAX), "an address fits");
 _Static_assert(KITH_NAME_SIZE >= lookup_buffer_size(LOOKUP_NAME_MAX), "a name fits");
@@ -22,7 +22,7 @@ int reader_error(int problem); /* converts an enum lookup_problem to a kith_erro
 
 static inline struct lookup_name reader_name(const char *space, const char *service)
 {
-    const char *in = space ? space : READER_SPACE;
+    const char *in = space ? space : READER_DEFAULT_NAMESPACE;
 
     return lookup_name(in, strlen(in), service, strlen(service));
 }
@@ -44,16 +44,18 @@ static inline bool reader_matches(const struct lookup_row_ref *row,
     return true;
 }
 
-static inline bool reader_copy(const struct lookup_row_ref *row,
-                               const struct lookup_endpoint_ref *e, struct kith_endpoint *out)
+static inline bool reader_copy_endpoint(const struct lookup_row_ref *row,
+                                        const struct lookup_endpoint_ref *e,
+                                        struct kith_endpoint *out)
 {
-    lookup_id(e, LOOKUP_ENDPOINT_INSTANCE, out->instance);
-    lookup_id(e, LOOKUP_ENDPOINT_NODE, out->node);
+    lookup_copy_id(e, LOOKUP_ENDPOINT_INSTANCE, out->instance);
+    lookup_copy_id(e, LOOKUP_ENDPOINT_NODE, out->node);
     out->weight = e->weight;
     out->distance_us = e->distance_us;
     out->port = e->port;
-    return lookup_text(row, e->addr, out->addr) && lookup_text(row, e->port_name, out->port_name) &&
-           lookup_text(row, e->node_name, out->node_name);
+    return lookup_copy_text(row, e->addr, out->addr) &&
+           lookup_copy_text(row, e->port_name, out->port_name) &&
+           lookup_copy_text(row, e->node_name, out->node_name);
 }
 
 #endif

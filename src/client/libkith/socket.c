@@ -88,9 +88,9 @@ static bool open_net(struct relay *r)
     return true;
 }
 
-static void print_uri(struct upstream *w, const struct kith_endpoint *e)
+static void print_uri(struct upstream *up, const struct kith_endpoint *e)
 {
-    snprintf(w->uri, sizeof(w->uri), strchr(e->addr, ':') ? "tcp://[%s]:%u" : "tcp://%s:%u",
+    snprintf(up->uri, sizeof(up->uri), strchr(e->addr, ':') ? "tcp://[%s]:%u" : "tcp://%s:%u",
              e->addr, e->port);
 }
 
@@ -103,22 +103,22 @@ static struct upstream *find_upstream(struct relay *r, const char *uri)
     return NULL;
 }
 
-static bool may_disconnect(const struct relay *r, const struct upstream *w, int64_t now)
+static bool may_disconnect(const struct relay *r, const struct upstream *up, int64_t now)
 {
-    return w->gone_ms && now - w->gone_ms >= DISCONNECT_DELAY_MS &&
+    return up->gone_ms && now - up->gone_ms >= DISCONNECT_DELAY_MS &&
            (!r->request_ms || now - r->request_ms >= RESPONSE_WAIT_MS);
 }
 
-static void connect_upstream(struct relay *r, const struct upstream *w)
+static void connect_upstream(struct relay *r, const struct upstream *up)
 {
     int max = r->type == ZMQ_PAIR_ ? 1 : ENDPOINTS;
 
     if (r->upstreams_n == max)
         return;
-    if (w->uri[6] == '[')
+    if (up->uri[6] == '[')
         set_int_option(r->net, ZMQ_IPV6_, 1);
-    if (zmq_connect(r->net, w->uri) == 0)
-        r->upstreams[r->upstreams_n++] = *w;
+    if (zmq_connect(r->net, up->uri) == 0)
+        r->upstreams[r->upstreams_n++] = *up;
 }
 
 /* Syncs the connections with the lookup file. If the file cannot be read, nothing changes. */
@@ -136,10 +136,10 @@ static void refresh_upstreams(struct relay *r, int64_t now)
         r->upstreams[i].gone_ms = r->upstreams[i].gone_ms ? r->upstreams[i].gone_ms : now;
     for (int i = 0; i < n; i++) {
         print_uri(&fresh[i], &found[i]);
-        struct upstream *w = find_upstream(r, fresh[i].uri);
+        struct upstream *up = find_upstream(r, fresh[i].uri);
 
-        if (w)
-            w->gone_ms = 0;
+        if (up)
+            up->gone_ms = 0;
     }
     for (int i = r->upstreams_n; i-- > 0;) {
         if (!may_disconnect(r, &r->upstreams[i], now))
@@ -168,25 +168,25 @@ static int get_events(void *socket)
 
 /* Forwards all parts of a message. Returns false, and keeps the first part in *pending, if the send would block
  * because the recipient has just gone. */
-static bool forward_message(struct pending_part *h, void *from, void *to)
+static bool forward_message(struct pending_part *pending, void *from, void *to)
 {
     int more = 1;
 
     while (more) {
-        if (!h->valid) {
-            zmq_msg_init(&h->part);
-            if (zmq_msg_recv(&h->part, from, 0) < 0)
+        if (!pending->valid) {
+            zmq_msg_init(&pending->part);
+            if (zmq_msg_recv(&pending->part, from, 0) < 0)
                 return true;
         }
-        more = zmq_msg_more(&h->part);
-        if (zmq_msg_send(&h->part, to, ZMQ_DONTWAIT_ | (more ? ZMQ_SNDMORE_ : 0)) < 0) {
-            h->valid = zmq_errno() == EAGAIN;
-            if (h->valid)
+        more = zmq_msg_more(&pending->part);
+        if (zmq_msg_send(&pending->part, to, ZMQ_DONTWAIT_ | (more ? ZMQ_SNDMORE_ : 0)) < 0) {
+            pending->valid = zmq_errno() == EAGAIN;
+            if (pending->valid)
                 return false;
             /* Invalid for the socket type, such as a reply without a request. */
-            zmq_msg_close(&h->part);
+            zmq_msg_close(&pending->part);
         }
-        h->valid = false;
+        pending->valid = false;
     }
     return true;
 }

@@ -100,7 +100,7 @@ static bool is_shared(const struct bind_host *hosts, uint32_t n, const char *sub
     return ipaddr_scope(address_part(subnet)) == IPADDR_PRIVATE;
 }
 
-static const char *shared_subnet(const struct bind_host *hosts, uint32_t n)
+static const char *find_shared_subnet(const struct bind_host *hosts, uint32_t n)
 {
     const char *reached = find_in_ranges(&hosts[0], hosts[0].ssh_address);
 
@@ -125,7 +125,7 @@ static const char *choose_default_address(const struct bind_host *h, const char 
     return !found && h->addresses_n == 1 ? h->addresses[0] : found;
 }
 
-void bind_choice(struct bind_host *hosts, uint32_t n, const char *ranges, struct arena *mem)
+void bind_choice_assign(struct bind_host *hosts, uint32_t n, const char *ranges, struct arena *mem)
 {
     const char **members = arena_array(mem, n + 1, sizeof(*members));
     uint32_t members_n = 0;
@@ -135,7 +135,7 @@ void bind_choice(struct bind_host *hosts, uint32_t n, const char *ranges, struct
             members[members_n++] = hosts[i].chosen;
     }
     if (!ranges && !members_n && n > 1)
-        ranges = shared_subnet(hosts, n);
+        ranges = find_shared_subnet(hosts, n);
     for (struct bind_host *h = hosts; h < hosts + n; h++) {
         if (h->chosen)
             continue;
@@ -182,7 +182,7 @@ void bind_choice_list(struct buf *out)
         if (!i->ifa_addr || !i->ifa_netmask || !(i->ifa_flags & IFF_UP) ||
             is_for_containers(i->ifa_name))
             continue;
-        listen_address(text, sizeof(text), i->ifa_addr);
+        listen_format_address(text, sizeof(text), i->ifa_addr);
         enum ipaddr_scope scope = ipaddr_scope(bytes_str(text));
 
         if (scope == IPADDR_PRIVATE || scope == IPADDR_PUBLIC)

@@ -23,7 +23,7 @@ struct bind_host {
 bool bind_choice_ranges_ok(const char *ranges);
 
 /* Sets `chosen` for each host that has none, allocated in `mem`. `ranges` may be NULL. */
-void bind_choice(struct bind_host *hosts, uint32_t n, const char *ranges, struct arena *mem);
+void bind_choice_assign(struct bind_host *hosts, uint32_t n, const char *ranges, struct arena *mem);
 
 /* Appends "address=ADDRESS/BITS" lines for this machine, without loopback, link-local and container networks. */
 void bind_choice_list(struct buf *out);

@@ -16,7 +16,7 @@
 
 bool contexts_name_ok(const char *name)
 {
-    return label_ok(bytes_str(name)) && strcmp(name, CONTEXTS_LOCAL) != 0;
+    return label_is_valid(bytes_str(name)) && strcmp(name, CONTEXTS_LOCAL) != 0;
 }
 
 static int read_text(char **ret, const char *directory, const char *file, struct arena *mem)
@@ -132,7 +132,7 @@ static int is_context(const struct dirent *entry)
     return contexts_name_ok(entry->d_name);
 }
 
-const char **contexts_names(const char *base, uint32_t *ret_n, struct arena *mem)
+const char **contexts_list_names(const char *base, uint32_t *ret_n, struct arena *mem)
 {
     struct dirent **entries = NULL;
     int n = scandir(arena_printf(mem, "%s/contexts", base), &entries, is_context, alphasort);

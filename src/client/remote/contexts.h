@@ -42,7 +42,7 @@ int contexts_remove(struct kith_context *c);
 void contexts_prefer(struct kith_context *c, uint32_t index);
 
 /* Returns the names of all contexts, sorted. */
-const char **contexts_names(const char *base, uint32_t *ret_n, struct arena *mem);
+const char **contexts_list_names(const char *base, uint32_t *ret_n, struct arena *mem);
 
 /* CONTEXTS_LOCAL if none was chosen. The name is as stored, and not checked. */
 const char *contexts_current(const char *base, struct arena *mem);

@@ -130,7 +130,7 @@ bool debs_find(struct debs *ret, const char *const *paths, uint32_t paths_n, str
     return ok;
 }
 
-struct deb *debs_for(const struct debs *all, const char *architecture)
+struct deb *debs_pick_newest(const struct debs *all, const char *architecture)
 {
     struct deb *best = NULL;
 
@@ -144,7 +144,7 @@ struct deb *debs_for(const struct debs *all, const char *architecture)
     return best;
 }
 
-bool debs_file(struct deb *d, const char *scratch, struct arena *mem, struct buf *why)
+bool debs_ensure_file(struct deb *d, const char *scratch, struct arena *mem, struct buf *why)
 {
     const char *path = arena_printf(mem, "%s/kith.deb", scratch);
     struct buf output = {0};

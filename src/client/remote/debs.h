@@ -9,7 +9,7 @@
 #include "lib/base/buf.h"
 
 struct deb {
-    const char *path; /* NULL: the installed package, until debs_file() has packed it */
+    const char *path; /* NULL: the installed package, until debs_ensure_file() has packed it */
     const char *architecture, *version, *build;
 };
 
@@ -23,10 +23,10 @@ bool debs_find(struct debs *ret, const char *const *paths, uint32_t paths_n, str
                struct buf *why);
 
 /* Returns the highest version for the architecture, or NULL. */
-struct deb *debs_for(const struct debs *all, const char *architecture);
+struct deb *debs_pick_newest(const struct debs *all, const char *architecture);
 
 /* Ensures that d->path is set, by repacking the installed package in the directory `scratch` if needed. Returns
  * false with the reason in *why. */
-bool debs_file(struct deb *d, const char *scratch, struct arena *mem, struct buf *why);
+bool debs_ensure_file(struct deb *d, const char *scratch, struct arena *mem, struct buf *why);
 
 #endif

@@ -33,7 +33,7 @@ static const char *get_fact(struct bytes text, const char *key, struct arena *me
     return arena_str(mem, found);
 }
 
-struct host_system host_facts_system(struct bytes text, struct arena *mem)
+struct host_system host_facts_parse_system(struct bytes text, struct arena *mem)
 {
     return (struct host_system){.os = get_fact(text, "os", mem),
                                 .os_version = get_fact(text, "os_version", mem),
@@ -98,13 +98,13 @@ static void read_daemon(struct host_state *s, struct bytes text, struct arena *m
                                                            .healthy = get_integer(o, "healthy")};
     }
     if (info && services)
-        s->self = host_facts_member(s, get_string(info, "id", mem));
+        s->self = host_facts_find_member(s, get_string(info, "id", mem));
     json_decref(info);
     json_decref(members);
     json_decref(services);
 }
 
-struct host_state host_facts_state(struct bytes text, struct arena *mem)
+struct host_state host_facts_parse_state(struct bytes text, struct arena *mem)
 {
     const char *status = get_fact(text, "status", mem);
     bool removed = strcmp(status, "config-files") == 0;
@@ -124,7 +124,7 @@ struct host_state host_facts_state(struct bytes text, struct arena *mem)
     return s;
 }
 
-const struct host_member *host_facts_member(const struct host_state *s, const char *id)
+const struct host_member *host_facts_find_member(const struct host_state *s, const char *id)
 {
     for (uint32_t i = 0; i < s->members_n; i++) {
         if (strcmp(s->members[i].id, id) == 0)
@@ -133,8 +133,8 @@ const struct host_member *host_facts_member(const struct host_state *s, const ch
     return NULL;
 }
 
-const struct host_service *host_facts_degraded(const struct host_state *before,
-                                               const struct host_state *now)
+const struct host_service *host_facts_find_degraded(const struct host_state *before,
+                                                    const struct host_state *now)
 {
     for (uint32_t i = 0; i < now->services_n; i++) {
         const struct host_service *s = &now->services[i];

@@ -42,14 +42,14 @@ struct host_state {
     uint32_t services_n;
 };
 
-struct host_system host_facts_system(struct bytes text, struct arena *mem);
-struct host_state host_facts_state(struct bytes text, struct arena *mem);
+struct host_system host_facts_parse_system(struct bytes text, struct arena *mem);
+struct host_state host_facts_parse_state(struct bytes text, struct arena *mem);
 
 /* Returns NULL if the host's member list does not have this id. */
-const struct host_member *host_facts_member(const struct host_state *s, const char *id);
+const struct host_member *host_facts_find_member(const struct host_state *s, const char *id);
 
 /* Returns a service with fewer healthy instances than desired and fewer than before, or NULL. */
-const struct host_service *host_facts_degraded(const struct host_state *before,
-                                               const struct host_state *now);
+const struct host_service *host_facts_find_degraded(const struct host_state *before,
+                                                    const struct host_state *now);
 
 #endif

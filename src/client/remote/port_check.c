@@ -79,11 +79,11 @@ static bool prepare_check(struct check *c, json_t *request, struct buf *why)
               json_array_size(hosts) <= PORT_CHECK_HOSTS_MAX;
 
     for (; ok && c->n < (int)json_array_size(hosts); c->n++) {
-        struct check_target *o = &c->hosts[c->n];
+        struct check_target *peer = &c->hosts[c->n];
         int port = 0;
 
-        ok = json_unpack(json_array_get(hosts, (size_t)c->n), "[s, i]", &o->address, &port) == 0;
-        o->client_port = (uint16_t)port;
+        ok = json_unpack(json_array_get(hosts, (size_t)c->n), "[s, i]", &peer->address, &port) == 0;
+        peer->client_port = (uint16_t)port;
     }
     if (!ok || c->self < 0 || c->self >= c->n ||
         !socket_address(&own, &len, c->hosts[c->self].address)) {
@@ -99,22 +99,22 @@ static bool prepare_check(struct check *c, json_t *request, struct buf *why)
     return c->hosts[c->self].client_port || listen_tcp(c, why);
 }
 
-static uint16_t tcp_port(const struct check_target *o, int index)
+static uint16_t tcp_port(const struct check_target *peer, int index)
 {
-    return (uint16_t)((o->client_port ? o->client_port : PORT_CLIENT) - below_client[index]);
+    return (uint16_t)((peer->client_port ? peer->client_port : PORT_CLIENT) - below_client[index]);
 }
 
 static void connect_all(struct check *c)
 {
     for (int i = 0; i < c->n; i++) {
-        struct check_target *o = &c->hosts[i];
+        struct check_target *peer = &c->hosts[i];
 
-        o->udp_received = i == c->self;
+        peer->udp_received = i == c->self;
         for (int p = 0; p < TCP_PORTS; p++) {
-            o->fds[p] = o->udp_received
-                            ? -1
-                            : tcp_connect(bytes_str(o->address), tcp_port(o, p), &o->errors[p]);
-            o->errors[p] = o->fds[p] >= 0 ? ETIMEDOUT : o->errors[p];
+            peer->fds[p] = peer->udp_received ? -1
+                                              : tcp_connect(bytes_str(peer->address),
+                                                            tcp_port(peer, p), &peer->errors[p]);
+            peer->errors[p] = peer->fds[p] >= 0 ? ETIMEDOUT : peer->errors[p];
         }
     }
 }
@@ -153,16 +153,16 @@ static bool collect_results(struct check *c)
 {
     bool finished = true;
 
-    for (struct check_target *o = c->hosts; o < c->hosts + c->n; o++) {
+    for (struct check_target *peer = c->hosts; peer < c->hosts + c->n; peer++) {
         for (int p = 0; p < TCP_PORTS; p++) {
-            if (o->fds[p] >= 0 && poll(&(struct pollfd){o->fds[p], POLLOUT, 0}, 1, 0) > 0) {
-                o->errors[p] = tcp_result(o->fds[p]);
-                close(o->fds[p]);
-                o->fds[p] = -1;
+            if (peer->fds[p] >= 0 && poll(&(struct pollfd){peer->fds[p], POLLOUT, 0}, 1, 0) > 0) {
+                peer->errors[p] = tcp_connect_result(peer->fds[p]);
+                close(peer->fds[p]);
+                peer->fds[p] = -1;
             }
-            finished &= o->fds[p] < 0;
+            finished &= peer->fds[p] < 0;
         }
-        finished &= o->udp_received;
+        finished &= peer->udp_received;
     }
     return finished;
 }
@@ -173,14 +173,15 @@ static void print_result(const struct check *c)
     json_t *failed = json_array();
 
     for (int i = 0; i < c->n; i++) {
-        const struct check_target *o = &c->hosts[i];
+        const struct check_target *peer = &c->hosts[i];
 
         for (int p = 0; p < TCP_PORTS; p++) {
-            if (o->errors[p])
-                json_array_append_new(failed, json_pack("[iisis]", c->self, i, "TCP",
-                                                        tcp_port(o, p), strerror(o->errors[p])));
+            if (peer->errors[p])
+                json_array_append_new(failed,
+                                      json_pack("[iisis]", c->self, i, "TCP", tcp_port(peer, p),
+                                                strerror(peer->errors[p])));
         }
-        if (!o->udp_received)
+        if (!peer->udp_received)
             json_array_append_new(failed, json_pack("[iisis]", i, c->self, "UDP", PORT_WIREGUARD,
                                                     "no datagram arrived"));
     }

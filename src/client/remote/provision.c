@@ -65,18 +65,18 @@ static bool add_context(struct provision *p)
 
         if (!h)
             return false;
-        h->is_known = true;
+        h->in_context = true;
     }
     return true;
 }
 
 static bool save_in_context(struct provision *p, struct provision_host *h)
 {
-    if (h->is_known)
+    if (h->in_context)
         return true;
     int r = contexts_add(p->context, h->ssh.address) ? contexts_save(p->context) : -E2BIG;
 
-    h->is_known = true;
+    h->in_context = true;
     return !r || steps_fail(p, "cannot add %s to %s/hosts: %s", h->name, p->context->directory,
                             strerror(-r));
 }
@@ -149,12 +149,12 @@ static const char *unhealthy_reason(struct provision *p, const struct provision_
     if (!h->state.self)
         return "its daemon does not respond";
     FOR_HOSTS (o, p) {
-        const struct host_member *m = host_facts_member(&o->state, h->state.self->id);
+        const struct host_member *m = host_facts_find_member(&o->state, h->state.self->id);
 
         if (o->state.self && (!m || strcmp(m->state, "alive") != 0))
             return arena_printf(&p->mem, "%s sees it as %s", o->name, m ? m->state : "no member");
     }
-    const struct host_service *s = before ? host_facts_degraded(before, &h->state) : NULL;
+    const struct host_service *s = before ? host_facts_find_degraded(before, &h->state) : NULL;
 
     if (s)
         return arena_printf(&p->mem, "service %s has %lld of %lld healthy instances", s->name,
@@ -166,12 +166,12 @@ static const char *unhealthy_reason(struct provision *p, const struct provision_
 static bool wait_healthy(struct provision *p, const struct provision_host *h,
                          const struct host_state *before)
 {
-    kith_time until_us = clock_now_us() + p->health_us;
+    kith_time until_us = clock_now_us() + p->health_timeout_us;
 
     for (const char *why; (why = unhealthy_reason(p, h, before));) {
         if (clock_now_us() > until_us)
             return steps_fail(p, "%s is not healthy after %lld s: %s. " SEE_LOG, h->name,
-                              (long long)(p->health_us / KITH_SEC), why);
+                              (long long)(p->health_timeout_us / KITH_SEC), why);
         poll(NULL, 0, POLL_MS);
         if (!steps_refresh(p))
             return false;
@@ -247,7 +247,7 @@ static bool choose_addresses(struct provision *p)
                 (struct bind_host){h->state.addresses, h->state.addresses_n, h->system.ssh_address,
                                    h->state.self ? h->state.self->address : NULL};
     }
-    bind_choice(hosts, n, p->bind, &p->mem);
+    bind_choice_assign(hosts, n, p->bind, &p->mem);
     n = 0;
     FOR_HOSTS (h, p) {
         h->address = h->is_selected ? hosts[n++].chosen : NULL;

@@ -28,7 +28,7 @@ struct provision_host {
     struct ssh_target ssh;
     const char *name; /* as the user wrote it */
     bool is_named;    /* on the command line */
-    bool is_known;    /* listed in the context */
+    bool in_context;  /* listed in the context */
     struct host_system system;
     struct host_state state;
     int64_t clock_ahead_us, clock_error_us; /* relative to this machine */
@@ -55,9 +55,9 @@ struct provision {
     const char *cluster;          /* the id in the context's keys; NULL: it has none */
     bool has_keys;
     struct debs packages;
-    const char *bind;    /* ranges of bind_choice.h, or NULL */
-    bool force;          /* a failed check is only a warning */
-    kith_time health_us; /* how long a member may take to become healthy */
+    const char *bind;            /* ranges of bind_choice.h, or NULL */
+    bool force;                  /* a failed check is only a warning */
+    kith_time health_timeout_us; /* how long a member may take to become healthy */
     struct provision_hooks hooks;
 
     struct provision_host hosts[CONTEXTS_HOSTS_MAX];

@@ -14,7 +14,7 @@ static bool str_equal(const char *a, const char *b)
     return strcmp(a, b) == 0;
 }
 
-static bool has_root(struct provision *p, const struct provision_host *h)
+static bool check_root_access(struct provision *p, const struct provision_host *h)
 {
     const char *access = h->system.access;
 
@@ -27,7 +27,7 @@ static bool has_root(struct provision *p, const struct provision_host *h)
                                          : "the user may not run sudo without a password");
 }
 
-static bool is_supported(struct provision *p, const struct provision_host *h)
+static bool check_supported(struct provision *p, const struct provision_host *h)
 {
     const struct host_system *s = &h->system;
     bool is_debian = str_equal(s->os, "debian") &&
@@ -77,10 +77,10 @@ static bool connect_host(struct provision *p, struct provision_host *h)
     struct provision_host *same = reached ? find_duplicate_host(p, h) : NULL;
 
     if (same)
-        same->is_known |= h->is_known;
+        same->in_context |= h->in_context;
     if (same && h->is_named)
         steps_progress(p, "warning: %s is skipped: it is the same host as %s", h->name, same->name);
-    return reached && !same && (!h->is_named || is_supported(p, h)) && has_root(p, h);
+    return reached && !same && (!h->is_named || check_supported(p, h)) && check_root_access(p, h);
 }
 
 /* One at a time, because ssh may prompt. */
@@ -138,7 +138,7 @@ static void check_membership(struct provision *p, const struct provision_host *h
             p,
             "%s has the data of an earlier member in /var/lib/kith. Start its daemon, or move that directory away",
             h->name);
-    else if (steps_is_member(h) && !*s->cluster && h->is_named && !h->is_known)
+    else if (steps_is_member(h) && !*s->cluster && h->is_named && !h->in_context)
         steps_fail(
             p,
             "%s is set up for an unknown cluster, and its daemon does not respond. Start kithd there, or run: apt purge kith",
@@ -157,7 +157,7 @@ static void check_cluster(struct provision *p)
     bool has_member = false, has_new = false;
 
     FOR_HOSTS (h, p) {
-        if (!p->cluster && h->is_known && steps_is_member(h) && *h->state.cluster)
+        if (!p->cluster && h->in_context && steps_is_member(h) && *h->state.cluster)
             p->cluster = h->state.cluster;
     }
     FOR_HOSTS (h, p) {
@@ -202,7 +202,7 @@ static const char *newest_version(struct provision *p, const struct provision_ho
 static void choose_package(struct provision *p, struct provision_host *h)
 {
     const char *architecture = h->system.architecture, *newest = newest_version(p, h);
-    struct deb *d = debs_for(&p->packages, architecture);
+    struct deb *d = debs_pick_newest(&p->packages, architecture);
     const char *version = d ? d->version : h->state.version;
 
     if (!d && !*h->state.build) {
@@ -236,7 +236,7 @@ bool remote_preflight(struct provision *p)
     }
     FOR_HOSTS (h, p) {
         if (!p->errors.len && h->package)
-            debs_file(h->package, p->scratch, &p->mem, &p->errors);
+            debs_ensure_file(h->package, p->scratch, &p->mem, &p->errors);
     }
     return !p->errors.len;
 }

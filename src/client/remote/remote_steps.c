@@ -124,7 +124,7 @@ bool steps_survey(struct provision *p, struct provision_host *h, struct buf *why
     }
     if (complete)
         measure_clock(h, &line);
-    h->system = host_facts_system(buf_bytes(&text), &p->mem);
+    h->system = host_facts_parse_system(buf_bytes(&text), &p->mem);
     ssh_abort(&h->session, why);
     if (!complete && !why->len) /* sshd's forced commands print to stdout */
         buf_append(why, text.data, text.len ? text.len - 1 : 0);
@@ -144,7 +144,7 @@ bool steps_refresh(struct provision *p)
         buf_reset(&text);
         ok &= finish_session(p, h, &text, "cannot read its state",
                              "Check the connection, and repeat the command.");
-        h->state = host_facts_state(buf_bytes(&text), &p->mem);
+        h->state = host_facts_parse_state(buf_bytes(&text), &p->mem);
     }
     buf_deinit(&text);
     return ok;

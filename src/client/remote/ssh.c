@@ -105,7 +105,7 @@ static int start_ssh(pid_t *ret, const struct command_line *c, int input, int ou
         .fds_n = 3,
         .sets_mask = true,
         .blocked = SPAWN_SIGNAL(SIGINT) | SPAWN_SIGNAL(SIGQUIT),
-        .defaults = SPAWN_SIGNAL(SIGCHLD) | SPAWN_SIGNAL(SIGTERM),
+        .reset_signals = SPAWN_SIGNAL(SIGCHLD) | SPAWN_SIGNAL(SIGTERM),
         .death_signal = SIGTERM,
         .exec_failed = report_missing_ssh,
     };

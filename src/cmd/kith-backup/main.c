@@ -63,8 +63,8 @@ int main(int argc, char **argv)
 
     if (!ok)
         fprintf(stderr, BYTES_FMT "\n",
-                BYTES_ARG(
-                    wire_text_make(&job.mem, buf_bytes(&job.why), BACKUP_STATUS_ROW_MESSAGE_MAX)));
+                BYTES_ARG(wire_text_sanitize(&job.mem, buf_bytes(&job.why),
+                                             BACKUP_STATUS_ROW_MESSAGE_MAX)));
     buf_deinit(&result);
     buf_deinit(&job.why);
     arena_deinit(&job.mem);

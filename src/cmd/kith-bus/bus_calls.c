@@ -79,7 +79,7 @@ int bus_cmd_call(struct kith *k)
     if (status == KITH_DONE)
         status = caller_open(&c, &k->conn);
     if (status == KITH_DONE)
-        status = bus_need_subject(&c.bus, bytes_str(function));
+        status = bus_authorize_subject(&c.bus, bytes_str(function));
     if (status == KITH_DONE)
         status = lines ? call_lines(&c, k, function)
                        : call_one(&c, k, function, input.len ? buf_cstr(&input) : text);
@@ -91,7 +91,7 @@ int bus_cmd_call(struct kith *k)
 /* ---- kith call many ---- */
 
 /* Also returns KITH_FAILED if any of the request's calls has failed. */
-static int run_call_batch(struct caller *c, struct kith *k, const json_t *request, bool line)
+static int run_call_batch(struct caller *c, struct kith *k, const json_t *request, bool compact)
 {
     json_t *response;
     int status = caller_call_many(c, request, &response);
@@ -99,7 +99,7 @@ static int run_call_batch(struct caller *c, struct kith *k, const json_t *reques
     if (status)
         return status;
     status = json_object_get(response, "failed") ? KITH_FAILED : KITH_DONE;
-    if (line) {
+    if (compact) {
         view_json_write(&k->out, response, JSON_COMPACT);
         buf_byte(&k->out, '\n');
         json_decref(response);
@@ -123,7 +123,7 @@ static int run_batch_lines(struct caller *c, struct kith *k)
         json_t *request = caller_parse(line, (size_t)len);
 
         caller_reset_deadline(c);
-        int line_status = request ? run_call_batch(c, k, request, /* line= */ true) : KITH_USAGE;
+        int line_status = request ? run_call_batch(c, k, request, /* compact= */ true) : KITH_USAGE;
 
         status = line_status ? line_status : status;
         json_decref(request);
@@ -149,7 +149,8 @@ int bus_cmd_call_many(struct kith *k)
     if (status == KITH_DONE)
         status = caller_open(&c, &k->conn);
     if (status == KITH_DONE)
-        status = lines ? run_batch_lines(&c, k) : run_call_batch(&c, k, request, /* line= */ false);
+        status =
+            lines ? run_batch_lines(&c, k) : run_call_batch(&c, k, request, /* compact= */ false);
     json_decref(request);
     buf_deinit(&input);
     caller_close(&c);
@@ -165,7 +166,7 @@ static json_t *parse_schema(struct bytes text)
     return ret ? ret : json_true();
 }
 
-static json_t *function_to_json(const struct known_function *f, bool whole)
+static json_t *function_to_json(const struct known_function *f, bool with_schemas)
 {
     const struct function_spec *s = &f->spec;
     json_t *ret = json_pack("{s:s, s:s, s:s, s:s, s:s}", "function", s->name.data, "version",
@@ -175,7 +176,7 @@ static json_t *function_to_json(const struct known_function *f, bool whole)
                                             : "once",
                             "service", f->service.data, "about", s->about.data);
 
-    if (whole) {
+    if (with_schemas) {
         json_object_set_new(ret, "input", parse_schema(s->input));
         json_object_set_new(ret, "output", parse_schema(s->output));
     }
@@ -188,9 +189,9 @@ static int show_function(struct kith *k, const struct function_book *book, const
 
     if (!f)
         return kith_failed("there is no function %s: `kith functions` lists all", name);
-    if (!object_wanted(k))
+    if (!object_is_requested(k))
         k->args.format = VIEW_YAML; /* schemas do not fit in a table */
-    object_show(k, function_to_json(f, /* whole= */ true));
+    object_show(k, function_to_json(f, /* with_schemas= */ true));
     return kith_print(k);
 }
 
@@ -201,7 +202,8 @@ static int list_functions(struct kith *k, const struct function_book *book)
     json_t *rows = json_array();
 
     for (size_t i = 0; i < book->count; i++)
-        json_array_append_new(rows, function_to_json(book->all[i], /* whole= */ object_wanted(k)));
+        json_array_append_new(
+            rows, function_to_json(book->all[i], /* with_schemas= */ object_is_requested(k)));
     return object_show_rows(k, rows, columns);
 }
 

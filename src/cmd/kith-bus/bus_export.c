@@ -27,8 +27,8 @@ static void warn_of_unknown_names(struct kith *k, const json_t *streams, bool qu
     const struct bytes *names;
     uint32_t n = 0;
 
-    args_texts(&k->args, queue ? FLAG_QUEUES : FLAG_STREAMS, EXPORT_BRIDGE_STREAMS_MAX,
-               EXPORT_BRIDGE_STREAMS_MAX_ITEMS, &names, &n, &k->mem);
+    args_split_list(&k->args, queue ? FLAG_QUEUES : FLAG_STREAMS, EXPORT_BRIDGE_STREAMS_MAX,
+                    EXPORT_BRIDGE_STREAMS_MAX_ITEMS, &names, &n, &k->mem);
     for (uint32_t i = 0; i < n; i++) {
         if (has_match(streams, names[i], queue))
             continue;

@@ -17,14 +17,14 @@ static int check_send(struct kith *k)
 {
     const char *to = kith_word(k, 0), *text = kith_word(k, 1);
 
-    if (!subject_ok(bytes_str(to)) || strpbrk(to, "*>"))
+    if (!subject_is_valid(bytes_str(to)) || strpbrk(to, "*>"))
         return kith_usage(k, "%s is not a subject: use words separated by dots, such as orders.new",
                           to);
     if (args_has(&k->args, FLAG_LINES) && text && strcmp(text, "-") != 0)
         return kith_usage(k, "--lines reads standard input: give no text, or -");
     if (args_has(&k->args, FLAG_LINES) && args_has(&k->args, FLAG_ID))
         return kith_usage(k, "--id is for one message, --lines sends several");
-    if (args_has(&k->args, FLAG_PRIORITY) && !bus_priority_known(k->args.text[FLAG_PRIORITY]))
+    if (args_has(&k->args, FLAG_PRIORITY) && !bus_priority_is_valid(k->args.text[FLAG_PRIORITY]))
         return kith_usage(k, "--priority %s: expected high, normal or low",
                           k->args.text[FLAG_PRIORITY]);
     if (args_has(&k->args, FLAG_PRIORITY) && strchr(to, '.'))
@@ -37,7 +37,7 @@ static int check_send(struct kith *k)
 int bus_cmd_send(struct kith *k)
 {
     const char *text = kith_word(k, 1) ? kith_word(k, 1) : "";
-    struct bus_sending sending = {
+    struct bus_send_options sending = {
         .to = kith_word(k, 0),
         .text = strcmp(text, "-") == 0 ? NULL : text,
         .lines = args_has(&k->args, FLAG_LINES),
@@ -57,7 +57,7 @@ int bus_cmd_send(struct kith *k)
     return status;
 }
 
-static json_t *headers_object(struct bytes lines)
+static json_t *headers_to_json(struct bytes lines)
 {
     json_t *ret = json_object();
 
@@ -86,7 +86,7 @@ static void print_object(struct kith *k, const struct bus_stored *m, uint64_t tr
     if (tries)
         json_object_set_new(o, "tries", json_integer((json_int_t)tries));
     if (m->headers.len)
-        json_object_set_new(o, "headers", headers_object(m->headers));
+        json_object_set_new(o, "headers", headers_to_json(m->headers));
     if (wire_text_ok(m->payload))
         json_object_set_new(o, "payload", view_json_text(m->payload));
     else
@@ -101,7 +101,7 @@ static int print_message(void *user, const struct bus_stored *m, uint64_t tries)
 {
     struct kith *k = user;
 
-    if (object_wanted(k)) {
+    if (object_is_requested(k)) {
         print_object(k, m, tries);
         return kith_print(k);
     }
@@ -123,7 +123,7 @@ int bus_cmd_receive(struct kith *k)
 {
     const struct args *a = &k->args;
     struct bus_link b = {0};
-    struct bus_receiving r = {
+    struct bus_receive_options r = {
         .deliver = print_message,
         .user = k,
         .consumes = args_has(a, FLAG_ACK),

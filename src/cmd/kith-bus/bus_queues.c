@@ -26,7 +26,7 @@ static int list_streams(struct kith *k, struct bus_link *b, bool queues)
                                                "taken", "dead",     NULL};
     static const char *const stream_fields[] = {"name", "subjects", "messages", "bytes", NULL};
     json_t *rows;
-    int status = bus_streams_describe(b, queues, &rows);
+    int status = bus_stream_describe_all(b, queues, &rows);
 
     return status ? status : object_show_rows(k, rows, queues ? queue_fields : stream_fields);
 }
@@ -102,7 +102,7 @@ static int parse_subjects(struct kith *k, json_t **ret)
             k, "%s: names with @ belong to other clusters, and appear here once those export them",
             name);
     for (int i = 1; kith_word(k, i); i++) {
-        if (!subject_ok(bytes_str(kith_word(k, i))))
+        if (!subject_is_valid(bytes_str(kith_word(k, i))))
             return kith_usage(
                 k,
                 "%s is not a subject: use words separated by dots, such as orders.new or "
@@ -136,7 +136,7 @@ static int parse_limits(struct kith *k, json_t *config)
     uint64_t bytes = 0;
 
     if (args_has(a, FLAG_SIZE) &&
-        (units_size_bytes(bytes_str(a->text[FLAG_SIZE]), &bytes) || !bytes || bytes > INT64_MAX))
+        (units_parse_size(bytes_str(a->text[FLAG_SIZE]), &bytes) || !bytes || bytes > INT64_MAX))
         return kith_usage(k, "--size %s: give a unit, such as 500MiB or 2GiB", a->text[FLAG_SIZE]);
     if (args_has(a, FLAG_LIMIT) && !a->number[FLAG_LIMIT])
         return kith_usage(k, "--limit 0: must be at least 1");
@@ -199,7 +199,7 @@ static int check_overlap(struct bus_link *b, const json_t *subjects)
     return KITH_DONE;
 }
 
-static int create_new(struct kith *k, struct bus_link *b, json_t *config)
+static int create_stream(struct kith *k, struct bus_link *b, json_t *config)
 {
     struct bus_refusal refusal;
     char api_path[160];
@@ -222,7 +222,7 @@ static int create_new(struct kith *k, struct bus_link *b, json_t *config)
 /* Creates the stream or queue, or checks the existing one. A full stream drops its oldest messages, and a full queue
  * rejects new ones. Sets *prioritized if the queue has priorities. */
 static int ensure_stream(struct kith *k, struct bus_link *b, bool queue, json_t *subjects,
-                         bool *ranked)
+                         bool *prioritized)
 {
     const char *name = kith_word(k, 0);
     json_t *config =
@@ -236,11 +236,11 @@ static int ensure_stream(struct kith *k, struct bus_link *b, bool queue, json_t 
     snprintf(api_path, sizeof(api_path), "STREAM.INFO.%s", name);
     json_t *info = status ? NULL : bus_api_try(b, api_path, NULL, &refusal);
 
-    *ranked = info ? bus_has_priorities(info) : args_has(&k->args, FLAG_PRIORITIES);
+    *prioritized = info ? bus_has_priorities(info) : args_has(&k->args, FLAG_PRIORITIES);
     if (info)
         status = check_existing(k, config, info, queue);
     else if (status == KITH_DONE)
-        status = refusal.code ? create_new(k, b, config) : KITH_FAILED;
+        status = refusal.code ? create_stream(k, b, config) : KITH_FAILED;
     json_decref(info);
     json_decref(config);
     return status;
@@ -248,12 +248,12 @@ static int ensure_stream(struct kith *k, struct bus_link *b, bool queue, json_t 
 
 /* `finish`, if not NULL, completes the setup once the stream exists. */
 static int run_create_command(struct kith *k, bool queue,
-                              int (*rest)(struct kith *k, struct bus_link *b, bool ranked))
+                              int (*finish)(struct kith *k, struct bus_link *b, bool prioritized))
 {
     struct bus_link b = {0};
     enum bus_change_kind kind = queue ? BUS_CHANGE_KIND_QUEUE_NEW : BUS_CHANGE_KIND_STREAM_NEW;
     json_t *subjects = NULL;
-    bool ranked = false;
+    bool prioritized = false;
     int status = parse_subjects(k, &subjects);
 
     if (status == KITH_DONE)
@@ -263,9 +263,9 @@ static int run_create_command(struct kith *k, bool queue,
     if (status == KITH_DONE)
         status = bus_audit_change(&b, kind, kith_word(k, 0));
     if (status == KITH_DONE)
-        status = ensure_stream(k, &b, queue, subjects, &ranked);
-    if (status == KITH_DONE && rest)
-        status = rest(k, &b, ranked);
+        status = ensure_stream(k, &b, queue, subjects, &prioritized);
+    if (status == KITH_DONE && finish)
+        status = finish(k, &b, prioritized);
     if (status == KITH_DONE)
         status = show_stream(k, &b, queue);
     if (status == KITH_DONE)
@@ -277,7 +277,7 @@ static int run_create_command(struct kith *k, bool queue,
 
 int bus_cmd_stream_new(struct kith *k)
 {
-    return run_create_command(k, /* queue= */ false, /* rest= */ NULL);
+    return run_create_command(k, /* queue= */ false, /* finish= */ NULL);
 }
 
 /* ---- queues ---- */
@@ -291,10 +291,10 @@ static json_t *parse_ack_timeouts(struct kith *k, int64_t deadline_ms)
     const struct bytes *texts;
     uint32_t n;
     int64_t us = 0;
-    bool ok = args_texts(&k->args, FLAG_BACKOFF, 32, 16, &texts, &n, &k->mem);
+    bool ok = args_split_list(&k->args, FLAG_BACKOFF, 32, 16, &texts, &n, &k->mem);
 
     for (uint32_t i = 0; ok && i < n; i++) {
-        ok = units_duration_us(texts[i], &us) == 0 && us >= KITH_MS;
+        ok = units_parse_duration_us(texts[i], &us) == 0 && us >= KITH_MS;
         json_array_append_new(ret, json_integer(us * 1000));
     }
     if (ok)
@@ -304,7 +304,7 @@ static json_t *parse_ack_timeouts(struct kith *k, int64_t deadline_ms)
     return NULL;
 }
 
-static int create_consumers(struct kith *k, struct bus_link *b, bool ranked)
+static int create_consumers(struct kith *k, struct bus_link *b, bool prioritized)
 {
     const char *name = kith_word(k, 0);
     int64_t tries =
@@ -337,11 +337,11 @@ static int create_consumers(struct kith *k, struct bus_link *b, bool ranked)
     int status = KITH_DONE;
 
     for (size_t i = 0; status == KITH_DONE && i < BUS_RANKS; i++) {
-        if (!ranked && *bus_rank_suffix(i))
+        if (!prioritized && *bus_rank_suffix(i))
             continue;
         snprintf(api_path, sizeof(api_path), BUS_WORKERS "%s", bus_rank_suffix(i));
         json_object_set_new(config, "durable_name", json_string(api_path));
-        if (ranked)
+        if (prioritized)
             json_object_set_new(config, "filter_subject",
                                 json_sprintf("%s.%s", name, bus_rank_priority(i)));
         snprintf(api_path, sizeof(api_path), "%s." BUS_WORKERS "%s", name, bus_rank_suffix(i));

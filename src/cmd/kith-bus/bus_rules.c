@@ -21,7 +21,7 @@ static int check_sources(struct bus_link *b, const struct rule_spec *spec)
     int status = KITH_DONE;
 
     for (uint32_t i = 0; status == KITH_DONE && i < spec->from_n; i++)
-        status = bus_rule_stream(b, stream, sizeof(stream), spec->from[i], NULL);
+        status = bus_rule_find_stream(b, stream, sizeof(stream), spec->from[i], NULL);
     return status;
 }
 
@@ -97,9 +97,9 @@ int bus_cmd_rule_apply(struct kith *k)
     for (size_t i = 0; status == KITH_DONE && i < read.n; i++)
         status = check_sources(&b, &read.specs[i]);
     if (status == KITH_DONE)
-        status = bus_rule_buckets(&b);
+        status = bus_rule_create_buckets(&b);
     if (status == KITH_DONE)
-        status = bus_dead_stream(&b); /* for undeliverable results */
+        status = bus_dead_create_stream(&b); /* for undeliverable results */
     for (size_t i = 0; status == KITH_DONE && i < read.n; i++) {
         bus_reset_deadline(&b);
         status = store_rule(k, &b, &read.specs[i], &mem, &change);
@@ -118,7 +118,7 @@ int bus_cmd_rule_apply(struct kith *k)
 
 /* ---- list, show and remove ---- */
 
-static uint64_t header_number(const struct bus_stored *m, const char *header)
+static uint64_t read_header_number(const struct bus_stored *m, const char *header)
 {
     uint64_t n = 0;
 
@@ -141,14 +141,14 @@ static void add_counters(json_t *to, struct bus_link *b, const char *name, uint6
 
     if (bus_bucket_get(b, &interim, BUS_RULE_MARKS, arena_printf(mem, "%s" BUS_RULE_METRICS, name),
                        mem) == 0 &&
-        header_number(&interim, "Rule-Revision") == revision &&
-        header_number(&interim, "Rule-Saves") >= header_number(&state, "Rule-Saves")) {
+        read_header_number(&interim, "Rule-Revision") == revision &&
+        read_header_number(&interim, "Rule-Saves") >= read_header_number(&state, "Rule-Saves")) {
         state = interim;
         known = true;
     }
     for (size_t i = 0; known && i < sizeof(counters) / sizeof(*counters); i++)
         json_object_set_new(to, counters[i][0],
-                            json_integer((json_int_t)header_number(&state, counters[i][1])));
+                            json_integer((json_int_t)read_header_number(&state, counters[i][1])));
 }
 
 /* Counts the dead letters of the rule's results and calls, and of its commands, which go through a queue. */
@@ -234,7 +234,7 @@ int bus_cmd_rule_show(struct kith *k)
 
     if (status == KITH_DONE)
         status = find_rule(&b, &m, kith_word(k, 0), &mem);
-    if (status == KITH_DONE && object_wanted(k)) {
+    if (status == KITH_DONE && object_is_requested(k)) {
         json_t *o = describe_rule(&b, &m, &mem);
 
         json_object_set_new(o, "file", view_json_text(m.payload));
@@ -329,7 +329,7 @@ static int print_result(void *arg, const struct rule_result *r)
     const struct rule_test *t = arg;
     struct kith *k = t->k;
 
-    if (object_wanted(k)) {
+    if (object_is_requested(k)) {
         json_t *o =
             json_pack("{s:s, s:o, s:o, s:b}", "rule", t->name, "to", view_json_text(r->subject),
                       "payload", view_json_text(r->payload), "late", r->late);

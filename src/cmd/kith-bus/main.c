@@ -48,17 +48,17 @@ static int serve_rules(struct kith *k)
 
 static int serve_actions(struct kith *k)
 {
-    return bus_rule_do(cli_own_daemon(k));
+    return bus_rule_serve_actions(cli_use_own_daemon(k));
 }
 
 static int serve_topics(struct kith *k)
 {
-    return bus_topics_pass(cli_own_daemon(k), args_as_topics(k));
+    return bus_topics_serve(cli_use_own_daemon(k), args_as_topics(k));
 }
 
 static int serve_bridge(struct kith *k)
 {
-    return bus_replicator_serve(cli_own_daemon(k));
+    return bus_replicator_serve(cli_use_own_daemon(k));
 }
 
 static int run_command(struct kith *k)

@@ -20,13 +20,14 @@ static const char *daemon_address(const struct kith *k)
  * token if it is readable. */
 static const char *choose_token_file(struct kith *k, const char *directory)
 {
-    const char *peer = daemon_address(k), *slash = peer ? strrchr(peer, '/') : NULL;
+    const char *address = daemon_address(k), *slash = address ? strrchr(address, '/') : NULL;
     const char *own = arena_printf(&k->mem, "%s/kith.token", directory),
                *daemon_token = DEFAULT_TOKEN_FILE;
-    bool is_service = strcmp(k->verb->name, "earn serve") == 0, is_remote = peer && *peer && !slash;
+    bool is_service = strcmp(k->verb->name, "earn serve") == 0,
+         is_remote = address && *address && !slash;
 
-    if (slash && strcmp(peer, "/run/kith/kithd.sock") != 0)
-        daemon_token = arena_printf(&k->mem, "%.*s/http.token", (int)(slash - peer), peer);
+    if (slash && strcmp(address, "/run/kith/kithd.sock") != 0)
+        daemon_token = arena_printf(&k->mem, "%.*s/http.token", (int)(slash - address), address);
     if (is_remote || (access(own, F_OK) == 0 && (is_service || access(daemon_token, R_OK) != 0)))
         return own;
     return daemon_token;
@@ -48,10 +49,10 @@ static const char *read_user_token(struct kith *k)
 /* Assumes that the daemon serves HTTP at its member address and the default port. */
 static int discover_url(struct api_config *ret, struct kith *k)
 {
-    const char *peer = daemon_address(k);
+    const char *address = daemon_address(k);
     int status;
 
-    if (peer && *peer && !strchr(peer, '/'))
+    if (address && *address && !strchr(address, '/'))
         return kith_failed("`kith earn` works on a host of the cluster, or with the address of "
                            "its HTTP API in %s/kith.url and a token in kith.token next to it",
                            ret->directory);
@@ -77,7 +78,7 @@ static int discover_url(struct api_config *ret, struct kith *k)
 static int fetch_host_name(struct api_config *ret, struct kith *k)
 {
     struct api a = {.config = ret};
-    json_t *info = api_json_if_ok(&a, api_request(&a, "GET", (struct bytes){0}, "/api/v1/info"));
+    json_t *info = api_parse_if_ok(&a, api_request(&a, "GET", (struct bytes){0}, "/api/v1/info"));
     int status = KITH_DONE;
 
     if (info)

@@ -11,10 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STALE_S      180
-#define SHOWN_SCALE  4 /* decimals in tables; -o wide has all */
-#define FINEST_SCALE 18
-#define DEFAULT_DAYS 30
+#define STALE_S        180
+#define TABLE_DECIMALS 4 /* decimals in tables; -o wide has all */
+#define MAX_DECIMALS   18
+#define DEFAULT_DAYS   30
 
 #define COLUMNS_OF(...) ((const char *const[]){__VA_ARGS__, NULL})
 
@@ -45,9 +45,9 @@ static void print_csv_cell(struct buf *out, const json_t *value)
     money m;
 
     if (json_array_size(value))
-        column_cell(&list, value);
+        column_print_cell(&list, value);
     if (json_is_integer(value) || parse_amount(text, &m, 0))
-        column_cell(out, value);
+        column_print_cell(out, value);
     else
         print_csv_text(out, list.len ? buf_cstr(&list) : text);
     buf_deinit(&list);
@@ -78,8 +78,8 @@ static void round_amounts(json_t *row)
     json_object_foreach(row, name, value)
     {
         if (strcmp(name, "rate") != 0 && strcmp(name, "value") != 0 &&
-            parse_amount(json_string_value(value), &m, SHOWN_SCALE))
-            json_object_set_new(row, name, money_json(m, SHOWN_SCALE));
+            parse_amount(json_string_value(value), &m, TABLE_DECIMALS))
+            json_object_set_new(row, name, money_json(m, TABLE_DECIMALS));
     }
 }
 
@@ -121,7 +121,7 @@ static void print_text(struct buf *out, const json_t *object, const char *name)
  * failure. */
 static json_t *fetch_published(struct api *a, const char *name)
 {
-    json_t *value = key_json(a, name);
+    json_t *value = key_get_json(a, name);
 
     if (!value && a->fetch.status == 404)
         kith_failed(
@@ -156,7 +156,7 @@ static void print_notes(struct buf *out, json_t *status)
     }
     if (json_array_size(missing)) {
         buf_str(out, "\nThe total omits currencies without a rate: ");
-        column_cell(out, missing);
+        column_print_cell(out, missing);
         buf_str(out, ". `kith earn set rates=FILE` names a file or an address with rates.\n");
     }
     if (*api_json_text(status, "rates_trouble")) {
@@ -175,7 +175,7 @@ int earn_show(struct kith *k, struct api *a)
 
     if (!status)
         return KITH_FAILED;
-    if (object_wanted(k)) {
+    if (object_is_requested(k)) {
         object_show(k, status);
         return kith_print(k);
     }
@@ -229,7 +229,7 @@ int earn_show_plan(struct kith *k, struct api *a)
 
     if (!status)
         return KITH_FAILED;
-    if (object_wanted(k)) {
+    if (object_is_requested(k)) {
         json_object_set(plan, "moves", json_object_get(status, "moves"));
         object_show(k, json_incref(plan));
     } else if (!json_array_size(pools)) {
@@ -240,7 +240,7 @@ int earn_show_plan(struct kith *k, struct api *a)
                            COLUMNS_OF("protocol", "service", "size", "now", "best", "greedy",
                                       "least", "most", "hourly", "fixed"));
     }
-    if (r == KITH_DONE && json_array_size(pools) && !object_wanted(k) &&
+    if (r == KITH_DONE && json_array_size(pools) && !object_is_requested(k) &&
         k->args.format != VIEW_CSV) {
         print_verdict(&k->out, status, plan);
         r = show_extra_table(
@@ -315,14 +315,14 @@ static void add_sums(json_t *rows)
             if (protocol_by_name(api_json_text(row, "protocol")) != i)
                 continue;
             has_rows = true;
-            earned += parse_amount(api_json_text(row, "earned"), &m, FINEST_SCALE) ? m : 0;
+            earned += parse_amount(api_json_text(row, "earned"), &m, MAX_DECIMALS) ? m : 0;
             known = known && parse_amount(api_json_text(row, "worth"), &m, WORTH_SCALE);
             value += known ? m : 0;
         }
         if (has_rows)
             json_array_append_new(
                 rows, json_pack("{s:s,s:s,s:o,s:s,s:o}", "period", "sum", "protocol",
-                                adapters[i]->name, "earned", money_json(earned, FINEST_SCALE),
+                                adapters[i]->name, "earned", money_json(earned, MAX_DECIMALS),
                                 "currency", adapters[i]->currency.code, "worth",
                                 known ? money_json(value, WORTH_SCALE) : json_null()));
     }
@@ -367,7 +367,7 @@ int earn_report(struct kith *k, struct api *a)
             strncmp(api_json_text(row, "period"), to, len) <= 0)
             json_array_append(rows, row);
     }
-    if (k->args.format != VIEW_CSV && !object_wanted(k))
+    if (k->args.format != VIEW_CSV && !object_is_requested(k))
         add_sums(rows);
     json_decref(report);
     return earn_show_rows(k, rows, COLUMNS_OF("period", "protocol", "earned", "currency", "worth"));
@@ -378,7 +378,7 @@ int earn_report(struct kith *k, struct api *a)
 /* Appends the snapshots in order of their numbers. This also removes duplicates that two hosts took concurrently. */
 static bool add_snapshots(json_t *rows, struct api *a, const char *directory)
 {
-    json_t *pages = key_directory(a, directory), *all = json_array(), *text, *item;
+    json_t *pages = key_get_dir(a, directory), *all = json_array(), *text, *item;
     json_t *kept[BOOK_SNAPSHOTS] = {0};
     int64_t last = 0;
     const char *name;

@@ -174,7 +174,7 @@ static int start_service(struct kith *k, struct api *a)
     const char *dir = getenv("KITH_EARN_DIR");
     char self[PATH_MAX] = "";
     long status = api_request(a, "GET", (struct bytes){0}, "/api/v1/services/" EARN_SERVICE);
-    json_t *found = api_json_if_ok(a, status);
+    json_t *found = api_parse_if_ok(a, status);
     bool runs = strcmp(api_json_text(found, "desired"), "running") == 0;
 
     json_decref(found);
@@ -199,7 +199,7 @@ static int start_service(struct kith *k, struct api *a)
  * then. */
 static json_t *find_polled_account(struct api *a, const char *name, const char *before)
 {
-    json_t *status = key_json(a, "status"), *entry, *ret = NULL;
+    json_t *status = key_get_json(a, "status"), *entry, *ret = NULL;
     size_t i;
 
     json_array_foreach(json_object_get(status, "accounts"), i, entry)
@@ -326,7 +326,7 @@ static int request_move(struct kith *k, struct api *a, json_t *units)
     struct desk *d = arena_alloc(&k->mem, sizeof(*d));
     kith_time accept_by_us = clock_now_us() + (MOVE_REQUEST_TTL_S + 2) * KITH_SEC;
     kith_time finish_by_us = clock_now_us() + cli_timeout_ms(k, 10 * 60 * 1000) * KITH_MS;
-    json_t *hosts = api_hosts(a);
+    json_t *hosts = api_list_hosts(a);
     bool runs = json_array_size(hosts) > 0;
     int r = runs ? key_put_json(a, "wish", value, KEY_ANY) : 0, status;
 
@@ -363,7 +363,7 @@ static int cmd_earn_move(struct kith *k, struct api *a)
         const char *name = arena_str(&k->mem, bytes_of(word, (size_t)(equals - word)));
         uint64_t n;
 
-        if (protocol_by_name(name) < 0 || !*equals || units_integer(bytes_str(equals + 1), &n) ||
+        if (protocol_by_name(name) < 0 || !*equals || units_parse_uint(bytes_str(equals + 1), &n) ||
             n > UNITS_MAX || json_object_get(units, name)) {
             json_decref(units);
             return kith_usage(k,
@@ -402,8 +402,8 @@ static int run_command(struct kith *k)
         {"earn export", earn_export},
         {"earn", earn_show},
     };
-    struct api_config place;
-    struct api a = {.config = &place};
+    struct api_config config;
+    struct api a = {.config = &config};
     size_t i = 0;
 
     while (verbs[i].run != earn_show && strcmp(verbs[i].name, k->verb->name) != 0)
@@ -412,8 +412,8 @@ static int run_command(struct kith *k)
         return kith_failed(CURL_CALLS_MISSING);
     json_object_seed(0); /* before there are threads */
     if (getenv("KITH_INSTANCE"))
-        cli_own_daemon(k);
-    int status = api_find(&place, k);
+        cli_use_own_daemon(k);
+    int status = api_find(&config, k);
 
     if (status == KITH_DONE)
         status = verbs[i].run(k, &a);

@@ -58,14 +58,14 @@ static int copy_from_peer(struct fetch *f)
     if (geteuid() == 0)
         return report_failure(image_store_fetch(f));
     fetch_report("kithd does not run as root");
-    return report_failure(FETCH_HOST);
+    return report_failure(FETCH_HOST_ERROR);
 }
 
 static int serve_to_peer(struct fetch *f)
 {
     int to = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
     if (to < 0 || freopen("/dev/null", "w", stdout) == NULL)
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     if (f->reference.len == 0)
         return image_resolve_serve(STDIN_FILENO, to);
     return report_failure(image_store_serve(f, STDIN_FILENO, to));
@@ -99,7 +99,7 @@ int main(int argc, char **argv)
     if (argc > 2 && strcmp(argv[1], "cdi") == 0)
         return image_cdi_print(argv + 2, (unsigned)argc - 2);
     if (argc == 4 && strcmp(argv[1], "get") == 0)
-        return artifact_get(argv[2], argv[3]);
+        return artifact_download(argv[2], argv[3]);
     if (argc == 4 && strcmp(argv[1], "unzstd") == 0)
         return image_zstd_decompress(argv[2], argv[3]);
     if (argc == 4 && strcmp(argv[1], "sweep") == 0)

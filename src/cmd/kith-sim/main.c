@@ -324,7 +324,8 @@ static bool run_seed(const struct options *o, const struct sim_scenario *scenari
     struct buf trace = {0};
     struct rng rng;
     rng_seed(&rng, seed ^ 0x5eed);
-    struct world_options options = {.peers = (uint32_t)o->peers, .seed = seed, .calm = o->calm};
+    struct world_options options = {
+        .peers = (uint32_t)o->peers, .seed = seed, .no_faults = o->calm};
     options.faults = o->faults;
     options.race = o->race;
     options.jobs = o->jobs;
@@ -338,7 +339,7 @@ static bool run_seed(const struct options *o, const struct sim_scenario *scenari
     options.rival = o->rival;
     options.datagrams = o->datagrams;
     options.trace = o->trace ? &trace : NULL;
-    sim_scenario_use(scenario, &options);
+    sim_scenario_apply(scenario, &options);
     if (options.until_us == 0)
         options.until_us = UNTIL_DEFAULT;
     if (options.seed == 0)

@@ -60,7 +60,7 @@ const struct verb *aliases_find(const struct args *args)
     return NULL;
 }
 
-const char *aliases_preferred(const struct verb *verb)
+const char *aliases_preferred_name(const struct verb *verb)
 {
     ALIASES_FOREACH(a)
     {

@@ -11,7 +11,7 @@
 /* Returns the command whose alias matches the first arguments, or NULL. */
 const struct verb *aliases_find(const struct args *args);
 /* The name that help shows. */
-const char *aliases_preferred(const struct verb *verb);
+const char *aliases_preferred_name(const struct verb *verb);
 /* Enumerates the command's other names, from `number` 0. Returns NULL after the last. */
 const char *aliases_other_name(const struct verb *verb, size_t number);
 

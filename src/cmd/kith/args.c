@@ -238,8 +238,8 @@ bool args_has(const struct args *a, enum flag_id id)
     return a->given & FLAG_BIT(id);
 }
 
-bool args_texts(const struct args *a, enum flag_id id, size_t max, uint32_t max_count,
-                const struct bytes **ret, uint32_t *ret_n, struct arena *mem)
+bool args_split_list(const struct args *a, enum flag_id id, size_t max, uint32_t max_count,
+                     const struct bytes **ret, uint32_t *ret_n, struct arena *mem)
 {
     struct bytes *list = arena_array(mem, max_count, sizeof(*list));
 
@@ -259,7 +259,7 @@ bool args_texts(const struct args *a, enum flag_id id, size_t max, uint32_t max_
     return true;
 }
 
-void args_flag_text(struct buf *out, enum flag_id id)
+void args_print_flag(struct buf *out, enum flag_id id)
 {
     const struct flag *f = &args_flags[id];
 
@@ -292,7 +292,7 @@ static int report_unknown_flag(struct bytes name, struct buf *why)
 
     for (int i = 0; i < FLAG_COUNT; i++)
         names[i] = args_flags[i].name;
-    const char *near = nearest(name, names, FLAG_COUNT);
+    const char *near = nearest_word(name, names, FLAG_COUNT);
 
     buf_printf(why, "unknown flag --" BYTES_FMT, BYTES_ARG(name));
     if (near)
@@ -300,7 +300,7 @@ static int report_unknown_flag(struct bytes name, struct buf *why)
     return ARGS_BAD;
 }
 
-static int bad_value(enum flag_id id, const char *value, const char *wanted, struct buf *why)
+static int report_bad_value(enum flag_id id, const char *value, const char *wanted, struct buf *why)
 {
     buf_printf(why, "--%s %s: expected %s", args_flags[id].name, value, wanted);
     return ARGS_BAD;
@@ -318,15 +318,15 @@ static const char *find_choice(enum flag_id id, const char *value)
 static int parse_choice(struct args *a, enum flag_id id, const char *value, struct buf *why)
 {
     a->text[id] = find_choice(id, value);
-    return a->text[id] ? 0 : bad_value(id, value, args_flags[id].value, why);
+    return a->text[id] ? 0 : report_bad_value(id, value, args_flags[id].value, why);
 }
 
 static int parse_number(struct args *a, enum flag_id id, const char *value, struct buf *why)
 {
     uint64_t n;
 
-    if (units_integer(bytes_str(value), &n) || n > UINT32_MAX)
-        return bad_value(id, value, "a whole number", why);
+    if (units_parse_uint(bytes_str(value), &n) || n > UINT32_MAX)
+        return report_bad_value(id, value, "a whole number", why);
     a->number[id] = (int64_t)n;
     return 0;
 }
@@ -340,7 +340,7 @@ static int64_t read_time_ms(const char *text)
     int64_t wall_ms;
     uint64_t seconds;
 
-    if (strlen(text) == UNIX_TIME_DIGITS && units_integer(bytes_str(text), &seconds) == 0)
+    if (strlen(text) == UNIX_TIME_DIGITS && units_parse_uint(bytes_str(text), &seconds) == 0)
         return (int64_t)seconds * 1000;
     if (strlen(text) == strlen("2006-01-02")) {
         snprintf(midnight, sizeof(midnight), "%.10s 00:00", text);
@@ -363,14 +363,15 @@ static int parse_time(struct args *a, enum flag_id id, const char *value, struct
 {
     int64_t us, wall_ms = read_time_ms(value);
 
-    if (!wall_ms && (units_duration_us(bytes_str(value), &us) || us < 1000))
-        return bad_value(
+    if (!wall_ms && (units_parse_duration_us(bytes_str(value), &us) || us < 1000))
+        return report_bad_value(
             id, value,
             "a time with its unit, such as 10m or 2h, or a date such as '2027-01-31 14:00'", why);
     a->text[id] = wall_ms ? value : NULL;
     a->number[id] = wall_ms ? clock_wall_us() / KITH_MS - wall_ms : us / 1000;
     if (a->number[id] <= 0 && id == FLAG_SINCE)
-        return bad_value(id, value, "a time in the past; without an offset it is local time", why);
+        return report_bad_value(id, value, "a time in the past; without an offset it is local time",
+                                why);
     return 0;
 }
 
@@ -380,8 +381,9 @@ static int parse_duration(struct args *a, enum flag_id id, const char *value, st
 
     if (id == FLAG_EXPIRES && (strcmp(value, "0") == 0 || strcmp(value, "0s") == 0))
         us = 0; /* never expires; each command decides whether to allow that */
-    else if (units_duration_us(bytes_str(value), &us) || us < 1000)
-        return bad_value(id, value, "a time with its unit, such as 500ms, 30s, 10m or 2h", why);
+    else if (units_parse_duration_us(bytes_str(value), &us) || us < 1000)
+        return report_bad_value(id, value, "a time with its unit, such as 500ms, 30s, 10m or 2h",
+                                why);
     a->number[id] = us / 1000;
     return 0;
 }
@@ -389,7 +391,7 @@ static int parse_duration(struct args *a, enum flag_id id, const char *value, st
 static int append_list_value(struct args *a, enum flag_id id, const char *value, struct buf *why)
 {
     if (a->list_n[id] == ARGS_LIST_MAX)
-        return bad_value(id, value, "at most 32 values", why);
+        return report_bad_value(id, value, "at most 32 values", why);
     a->list[id][a->list_n[id]++] = value;
     return 0;
 }
@@ -403,7 +405,7 @@ static int parse_value(struct args *a, enum flag_id id, const char *value, struc
         return 0;
     case FLAG_TEXT:
         a->text[id] = value;
-        return *value ? 0 : bad_value(id, "''", "a value", why);
+        return *value ? 0 : report_bad_value(id, "''", "a value", why);
     case FLAG_LIST:
         return append_list_value(a, id, value, why);
     case FLAG_DURATION:
@@ -416,7 +418,7 @@ static int parse_value(struct args *a, enum flag_id id, const char *value, struc
     case FLAG_FORMAT:
         return view_format_parse(&a->format, value)
                    ? 0
-                   : bad_value(id, value, "table, wide, json or yaml", why);
+                   : report_bad_value(id, value, "table, wide, json or yaml", why);
     }
     return 0;
 }
@@ -429,9 +431,9 @@ static bool is_without_value(int id, const char *next)
     int64_t us;
 
     if (id == FLAG_DRILL)
-        return !next || units_duration_us(bytes_str(next), &us) != 0;
+        return !next || units_parse_duration_us(bytes_str(next), &us) != 0;
     return id == FLAG_ACK && (!next || (strcmp(next, "majority") != 0 && strcmp(next, "all") != 0 &&
-                                        units_integer(bytes_str(next), &n) != 0));
+                                        units_parse_uint(bytes_str(next), &n) != 0));
 }
 
 static bool is_flag(const char *word)
@@ -544,7 +546,7 @@ int args_parse(struct args *ret, int argc, char **argv, struct buf *why)
     return r;
 }
 
-bool args_pair(struct bytes text, struct pair *ret)
+bool args_split_pair(struct bytes text, struct pair *ret)
 {
     const uint8_t *equals = memchr(text.data, '=', text.len);
     size_t at = equals ? (size_t)(equals - text.data) : 0;

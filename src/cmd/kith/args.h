@@ -191,13 +191,13 @@ bool args_has(const struct args *a, enum flag_id id);
 int64_t args_time_ms(const struct args *a, enum flag_id id);
 /* Returns the values of a FLAG_LIST, split at commas, in an array in `mem`. Returns false if a value is longer than
  * `max`, or there are more than `max_count`. */
-bool args_texts(const struct args *a, enum flag_id id, size_t max, uint32_t max_count,
-                const struct bytes **ret, uint32_t *ret_n, struct arena *mem);
+bool args_split_list(const struct args *a, enum flag_id id, size_t max, uint32_t max_count,
+                     const struct bytes **ret, uint32_t *ret_n, struct arena *mem);
 
 /* Splits KEY=VALUE. Returns false if either part is empty. */
-bool args_pair(struct bytes text, struct pair *ret);
+bool args_split_pair(struct bytes text, struct pair *ret);
 
 /* "--NAME VALUE" as help shows it, with the letter in front if there is one. */
-void args_flag_text(struct buf *out, enum flag_id id);
+void args_print_flag(struct buf *out, enum flag_id id);
 
 #endif

@@ -65,7 +65,7 @@ static int load_context(struct kith *k)
 void cli_suggest_names(struct kith *k)
 {
     /* If true, short_names_retry() has already handled a correctly spelled short name. */
-    bool retried = (k->verb->flags & FLAG_BIT(FLAG_STACK)) && !k->conn.has_changed;
+    bool retried = (k->verb->flags & FLAG_BIT(FLAG_STACK)) && !k->conn.change_accepted;
 
     if (bytes_starts(bytes_str(k->verb->name), bytes_str("volume ")))
         suggest_volume(&k->conn, kith_word(k, 0));
@@ -107,7 +107,7 @@ int cli_configure(struct kith *k)
     return load_context(k);
 }
 
-struct connection *cli_own_daemon(struct kith *k)
+struct connection *cli_use_own_daemon(struct kith *k)
 {
     static char path[PATH_MAX];
     const char *home =
@@ -136,7 +136,7 @@ int cli_parse_ack(const struct kith *k, struct ack *ret)
         ret->kind = ACK_KIND_MAJORITY;
     else if (strcmp(ack, "all") == 0)
         ret->kind = ACK_KIND_ALL;
-    else if (units_integer(bytes_str(ack), &count) == 0 && count >= 1 && count <= UINT32_MAX)
+    else if (units_parse_uint(bytes_str(ack), &count) == 0 && count >= 1 && count <= UINT32_MAX)
         *ret = (struct ack){.kind = ACK_KIND_COUNT, .count = (uint32_t)count};
     else
         return kith_usage(k, "--ack %s: expected a number of hosts, majority or all", ack);

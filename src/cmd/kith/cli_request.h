@@ -16,7 +16,7 @@ int cli_configure(struct kith *k);
 const char *cli_named_context(const struct kith *k);
 
 /* For a service of an add-on: selects the daemon that started it, unless -a is given. Returns &k->conn. */
-struct connection *cli_own_daemon(struct kith *k);
+struct connection *cli_use_own_daemon(struct kith *k);
 
 /* Suggests similar names after a name on the command line was not found. */
 void cli_suggest_names(struct kith *k);

@@ -54,13 +54,13 @@ static void print_flags(struct buf *out, flag_set which, const struct verb *verb
             print_entry(out, "--drill", "only test the backup, in a scratch container");
             continue;
         }
-        args_flag_text(&name, (enum flag_id)i);
+        args_print_flag(&name, (enum flag_id)i);
         print_entry(out, buf_cstr(&name), args_flags[i].help);
         buf_deinit(&name);
     }
 }
 
-void help_global_flags(struct buf *out)
+void help_print_global_flags(struct buf *out)
 {
     buf_str(out, "Global flags:\n");
     print_flags(out, FLAGS_GLOBAL, /* verb= */ NULL);
@@ -68,7 +68,7 @@ void help_global_flags(struct buf *out)
 
 static void list_verb(struct buf *out, const struct verb *verb)
 {
-    print_entry(out, aliases_preferred(verb), verb->summary);
+    print_entry(out, aliases_preferred_name(verb), verb->summary);
 }
 
 static void list_group(struct buf *out, const struct verb_group *group)
@@ -97,7 +97,7 @@ static void list_topics(struct buf *out)
     buf_byte(out, '\n');
 }
 
-void help_program(struct buf *out)
+void help_print_overview(struct buf *out)
 {
     buf_str(out, "Usage: kith [FLAGS] COMMAND [ARGUMENTS]\n"
                  "Deploy and operate services on a Kith cluster, through any of its hosts.\n");
@@ -111,7 +111,7 @@ void help_program(struct buf *out)
                  "Exit status: 0 success, 1 failure, 2 wrong usage.\n");
 }
 
-bool help_topic(struct buf *out, const struct args *args)
+bool help_print_topic(struct buf *out, const struct args *args)
 {
     bool all = args->words_n == 1 && strcmp(args->words[0], "all") == 0;
     size_t before = out->len;
@@ -124,13 +124,13 @@ bool help_topic(struct buf *out, const struct args *args)
     }
     if (out->len == before)
         return false;
-    help_global_flags(out);
+    help_print_global_flags(out);
     return true;
 }
 
-void help_verb_body(struct buf *out, const struct verb *verb)
+void help_print_command_body(struct buf *out, const struct verb *verb)
 {
-    buf_printf(out, "kith %s%s%s: %s\n", aliases_preferred(verb), *verb->words ? " " : "",
+    buf_printf(out, "kith %s%s%s: %s\n", aliases_preferred_name(verb), *verb->words ? " " : "",
                verb->words, verb->summary);
     if (verb->help)
         buf_printf(out, "\n%s", verb->help);
@@ -143,11 +143,11 @@ void help_verb_body(struct buf *out, const struct verb *verb)
     print_flags(out, verb->flags, verb);
 }
 
-void help_verb(struct buf *out, const struct verb *verb)
+void help_print_command(struct buf *out, const struct verb *verb)
 {
-    help_verb_body(out, verb);
+    help_print_command_body(out, verb);
     buf_byte(out, '\n');
-    help_global_flags(out);
+    help_print_global_flags(out);
 }
 
 static bool begins_with(const char *name, const char *word)
@@ -161,14 +161,14 @@ static bool begins_with(const char *name, const char *word)
  * command is internal. */
 static const char *subcommand_name(const struct verb *verb, const char *word)
 {
-    const char *name = aliases_preferred(verb);
+    const char *name = aliases_preferred_name(verb);
 
     for (size_t i = 0; name && !begins_with(name, word); i++)
         name = aliases_other_name(verb, i);
     return group_is_internal(verb) ? NULL : name;
 }
 
-bool help_subcommands(struct buf *out, const struct args *args)
+bool help_print_subcommands(struct buf *out, const struct args *args)
 {
     size_t before = out->len;
 
@@ -210,13 +210,13 @@ static const char *nearest_verb(const struct args *args)
     size_t n = 0;
 
     for (; n < kith_verb_count() && n < VERBS_MAX; n++)
-        names[n] = aliases_preferred(kith_verb_at(n));
-    const char *near = nearest(bytes_str(args->words[0]), names, n);
+        names[n] = aliases_preferred_name(kith_verb_at(n));
+    const char *near = nearest_word(bytes_str(args->words[0]), names, n);
 
     if (near || args->words_n < 2)
         return near;
     snprintf(both, sizeof(both), "%s %s", args->words[0], args->words[1]);
-    return nearest(bytes_str(both), names, n);
+    return nearest_word(bytes_str(both), names, n);
 }
 
 /* Reports a missing or unknown subcommand. Returns false if the first argument has no subcommands. */
@@ -233,7 +233,7 @@ static bool report_bad_subcommand(const struct args *args, struct buf *why)
     }
     if (!n)
         return false;
-    const char *near = args->words_n > 1 ? nearest(bytes_str(args->words[1]), names, n) : NULL;
+    const char *near = args->words_n > 1 ? nearest_word(bytes_str(args->words[1]), names, n) : NULL;
 
     if (near) {
         buf_printf(why, "unknown command '%s %s'; did you mean '%s %s'?", word, args->words[1],
@@ -262,7 +262,7 @@ static bool suggest_for_docker(const struct args *args, struct buf *why)
     return why->len > 0;
 }
 
-const struct verb *help_find(const struct args *args, int *ret_words, struct buf *why)
+const struct verb *help_find_command(const struct args *args, int *ret_words, struct buf *why)
 {
     const struct verb *verb = NULL, *alias = aliases_find(args);
 
@@ -305,12 +305,12 @@ static const char *nearest_subcommand(const struct verb *verb, const char *word)
                  strncmp(name + skipped - 1, "s ", 2) == 0 && strcmp(name + skipped + 1, word) == 0)
             return name;
     }
-    const char *near = n ? nearest(bytes_str(word), names, n) : NULL;
+    const char *near = n ? nearest_word(bytes_str(word), names, n) : NULL;
 
     return near ? near - skipped : NULL;
 }
 
-int help_check(const struct verb *verb, const struct args *args, int words, struct buf *why)
+int help_check_usage(const struct verb *verb, const struct args *args, int words, struct buf *why)
 {
     flag_set unsupported = args->given & ~(verb->flags | FLAGS_GLOBAL);
     int n = args->words_n - words;
@@ -325,13 +325,14 @@ int help_check(const struct verb *verb, const struct args *args, int words, stru
     }
     for (int i = 0; i < FLAG_COUNT; i++)
         if (unsupported & FLAG_BIT(i)) {
-            buf_printf(why, "kith %s takes no --%s", aliases_preferred(verb), args_flags[i].name);
+            buf_printf(why, "kith %s takes no --%s", aliases_preferred_name(verb),
+                       args_flags[i].name);
             return KITH_USAGE;
         }
     if (n < verb->words_min)
-        buf_printf(why, "kith %s needs %s", aliases_preferred(verb), verb->words);
+        buf_printf(why, "kith %s needs %s", aliases_preferred_name(verb), verb->words);
     else if (n > verb->words_max)
-        buf_printf(why, "kith %s: unexpected argument '%s'%s", aliases_preferred(verb),
+        buf_printf(why, "kith %s: unexpected argument '%s'%s", aliases_preferred_name(verb),
                    args->words[words + verb->words_max],
                    verb->words_max == 0 && verb->flags & FLAG_BIT(FLAG_COMPOSE_FILE)
                        ? "; name a file with -f"

@@ -39,8 +39,8 @@ struct run {
     struct bytes service;
     struct ulid_text id;
     struct log_feed output;
-    bool incomplete;    /* a part of its output is missing */
-    kith_time until_us; /* for the start of a one-off container */
+    bool incomplete;             /* a part of its output is missing */
+    kith_time start_deadline_us; /* for the start of a one-off container */
 };
 
 static void print_on_stderr(struct run *r, const struct log_record *record)
@@ -48,7 +48,7 @@ static void print_on_stderr(struct run *r, const struct log_record *record)
     struct buf text = {0};
 
     if (record->gap) {
-        view_log_gap(&text, record);
+        view_log_describe_gap(&text, record);
         (void)kith_failed_with("output_lost", "%s", buf_cstr(&text));
         r->incomplete = true;
     } else {
@@ -90,12 +90,12 @@ static void print_rest(struct kith *k, struct run *r, int *ret_status)
 /* Returns the run's current status, or NULL if the request fails or the daemon does not list the run yet. */
 static const struct job_info *fetch_run(const struct run *r)
 {
-    struct conn_result a = connection_try(r->conn, WIRE_GET_JOBS, &(struct get_jobs){r->service},
-                                          connection_timeout_ms(r->conn, CONN_TIMEOUT_MS));
-    const struct job_list *all = a.response;
+    struct conn_result res = connection_try(r->conn, WIRE_GET_JOBS, &(struct get_jobs){r->service},
+                                            connection_timeout_ms(r->conn, CONN_TIMEOUT_MS));
+    const struct job_list *all = res.response;
 
-    for (uint32_t i = 0; a.result == KITH_CLIENT_OK && a.kind == WIRE_JOB_LIST && i < all->jobs_n;
-         i++) {
+    for (uint32_t i = 0;
+         res.result == KITH_CLIENT_OK && res.kind == WIRE_JOB_LIST && i < all->jobs_n; i++) {
         if (strcmp(ulid_text(&all->jobs[i].id).s, r->id.s) == 0)
             return &all->jobs[i];
     }
@@ -144,7 +144,7 @@ static int await_container(void *arg)
     if (j && is_finished(j))
         return j->exit_status ? report_exit_status(j)
                               : kith_failed("the run exited without reading its input");
-    if (clock_now_us() < r->until_us)
+    if (clock_now_us() < r->start_deadline_us)
         return KITH_DONE;
     return kith_failed("the container has not started within --timeout: " BYTES_FMT,
                        BYTES_ARG(j ? j->reason : bytes_str("no host has accepted it")));
@@ -232,7 +232,7 @@ int kith_run(struct kith *k)
     if (begun) {
         r.id = ulid_text(&begun->id);
         r.output = (struct log_feed){.instance = begun->id, .query.exact = true, .quiet = true};
-        r.until_us = start_deadline(k);
+        r.start_deadline_us = start_deadline(k);
         status = one_off ? exec_attach(&k->conn, r.id.s, await_container, &r) : KITH_DONE;
         if (status == KITH_DONE)
             status = follow_run(k, &r);

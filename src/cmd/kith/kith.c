@@ -79,9 +79,9 @@ static void drop_command_name(struct args *args, int words)
 static int print_help(struct kith *k)
 {
     if (k->verb)
-        help_verb(&k->out, k->verb);
+        help_print_command(&k->out, k->verb);
     else
-        help_program(&k->out);
+        help_print_overview(&k->out);
     return kith_print(k);
 }
 
@@ -108,17 +108,17 @@ static int run_command_line(struct kith *k, int argc, char **argv, struct buf *w
     }
     if (!k->args.words_n && args_has(&k->args, FLAG_HELP))
         return print_help(k);
-    if (args_has(&k->args, FLAG_HELP) && help_topic(&k->out, &k->args))
+    if (args_has(&k->args, FLAG_HELP) && help_print_topic(&k->out, &k->args))
         return kith_print(k);
-    k->verb = help_find(&k->args, &words, why);
-    if (!k->verb && args_has(&k->args, FLAG_HELP) && help_subcommands(&k->out, &k->args))
+    k->verb = help_find_command(&k->args, &words, why);
+    if (!k->verb && args_has(&k->args, FLAG_HELP) && help_print_subcommands(&k->out, &k->args))
         return kith_print(k);
     if (!k->verb)
         return kith_usage(k, "%s", buf_cstr(why));
-    diagnostics_set_command(aliases_preferred(k->verb));
+    diagnostics_set_command(aliases_preferred_name(k->verb));
     if (args_has(&k->args, FLAG_HELP))
         return print_help(k);
-    if (help_check(k->verb, &k->args, words, why))
+    if (help_check_usage(k->verb, &k->args, words, why))
         return kith_usage(k, "%s", buf_cstr(why));
     if (k->args.format == VIEW_CSV && k->verb->run != kith_plot && k->verb->run != kith_earn)
         return kith_usage(

@@ -88,23 +88,23 @@ static const struct bus *request_token_key(struct kith *k, int *ret_status)
     const struct bytes *topics, *streams;
     uint32_t topics_n, streams_n;
 
-    if (!args_texts(&k->args, FLAG_TOPICS, ACCESS_OBJECT_NAME_MAX, NAMES_PER_FLAG, &topics,
-                    &topics_n, &k->mem) ||
-        !args_texts(&k->args, FLAG_STREAMS, ACCESS_OBJECT_NAME_MAX, NAMES_PER_FLAG, &streams,
-                    &streams_n, &k->mem)) {
+    if (!args_split_list(&k->args, FLAG_TOPICS, ACCESS_OBJECT_NAME_MAX, NAMES_PER_FLAG, &topics,
+                         &topics_n, &k->mem) ||
+        !args_split_list(&k->args, FLAG_STREAMS, ACCESS_OBJECT_NAME_MAX, NAMES_PER_FLAG, &streams,
+                         &streams_n, &k->mem)) {
         *ret_status = kith_usage(k, "--topics and --streams: up to %d names each", NAMES_PER_FLAG);
         return NULL;
     }
     for (uint32_t i = 0; i < topics_n; i++)
         needs[request.needs_n++] =
-            (struct access_rule){ACCESS_RIGHT_READ, authority_topics(topics[i])};
+            (struct access_rule){ACCESS_RIGHT_READ, authority_topic_object(topics[i])};
     for (uint32_t i = 0; i < streams_n; i++) {
         if (!subject_is_stream(streams[i])) {
             *ret_status = kith_usage(k, "--streams: give the full name of each, without a *");
             return NULL;
         }
-        needs[request.needs_n++] =
-            (struct access_rule){ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, streams[i])};
+        needs[request.needs_n++] = (struct access_rule){
+            ACCESS_RIGHT_SEE, authority_object(OBJECT_KIND_STREAM, streams[i])};
     }
     return cli_request(k, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
 }

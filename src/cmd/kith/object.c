@@ -7,7 +7,7 @@
 
 #include <ctype.h>
 
-bool object_wanted(const struct kith *k)
+bool object_is_requested(const struct kith *k)
 {
     return k->args.format == VIEW_JSON || k->args.format == VIEW_YAML;
 }
@@ -43,7 +43,7 @@ static size_t cell_width(const json_t *value)
 {
     struct buf cell = {0};
 
-    column_cell(&cell, value);
+    column_print_cell(&cell, value);
     size_t ret = safe_width(buf_bytes(&cell));
 
     buf_deinit(&cell);
@@ -74,7 +74,7 @@ static void print_table(struct buf *out, const json_t *rows, const char *const *
         for (size_t i = 0; i < n; i++) {
             const json_t *value = json_object_get(row, columns[i]);
 
-            column_cell(out, value);
+            column_print_cell(out, value);
             pad_to_width(out, cell_width(value), i + 1 < n ? widths[i] + 2 : 0);
         }
         buf_byte(out, '\n');
@@ -83,7 +83,7 @@ static void print_table(struct buf *out, const json_t *rows, const char *const *
 
 int object_show_rows(struct kith *k, json_t *rows, const char *const *columns)
 {
-    if (object_wanted(k)) {
+    if (object_is_requested(k)) {
         object_show(k, rows);
         return kith_print(k);
     }
@@ -97,14 +97,14 @@ int object_show_fields(struct kith *k, json_t *object)
     const char *name;
     json_t *value;
 
-    if (object_wanted(k)) {
+    if (object_is_requested(k)) {
         object_show(k, object);
         return kith_print(k);
     }
     json_object_foreach(object, name, value)
     {
         buf_printf(&k->out, "%-12s", name);
-        column_cell(&k->out, value);
+        column_print_cell(&k->out, value);
         buf_byte(&k->out, '\n');
     }
     json_decref(object);

@@ -9,7 +9,7 @@
 #include <jansson.h>
 
 /* True for -o json or yaml. Otherwise the command writes its own text output. */
-bool object_wanted(const struct kith *k);
+bool object_is_requested(const struct kith *k);
 
 /* Appends the object to k->out, and releases the reference. */
 void object_show(struct kith *k, json_t *object);

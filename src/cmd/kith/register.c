@@ -11,7 +11,7 @@ static bool read_endpoint(const char *text, struct bytes *ret_addr, uint64_t *re
 {
     const char *colon = strrchr(text, ':');
 
-    if (!colon || units_integer(bytes_str(colon + 1), ret_port) || *ret_port == 0 ||
+    if (!colon || units_parse_uint(bytes_str(colon + 1), ret_port) || *ret_port == 0 ||
         *ret_port > UINT16_MAX)
         return false;
     size_t len = (size_t)(colon - text);

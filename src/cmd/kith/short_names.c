@@ -61,10 +61,10 @@ static const struct stack_list *list_stacks(struct kith *k, const char *name, in
 {
     if (strlen(name) > GET_STACKS_STACK_MAX)
         return NULL;
-    struct conn_result a =
+    struct conn_result res =
         cli_request_once(k, WIRE_GET_STACKS, &(struct get_stacks){bytes_str(name)}, timeout_ms);
 
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_STACK_LIST ? a.response : NULL;
+    return res.result == KITH_CLIENT_OK && res.kind == WIRE_STACK_LIST ? res.response : NULL;
 }
 
 /* A service that the caller has no permission to see is treated as absent. */
@@ -74,12 +74,12 @@ static bool is_full_name(struct kith *k, const char *word)
 
     if (request.service.len > GET_SERVICES_SERVICE_MAX)
         return false;
-    struct conn_result a =
+    struct conn_result res =
         cli_request_once(k, WIRE_GET_SERVICES, &request, cli_timeout_ms(k, CONN_TIMEOUT_MS));
 
-    return a.result != KITH_CLIENT_OK || a.kind != WIRE_FAILED ||
-           (((const struct failed *)a.response)->code != FAIL_CODE_NOT_FOUND &&
-            ((const struct failed *)a.response)->code != FAIL_CODE_NOT_ALLOWED);
+    return res.result != KITH_CLIENT_OK || res.kind != WIRE_FAILED ||
+           (((const struct failed *)res.response)->code != FAIL_CODE_NOT_FOUND &&
+            ((const struct failed *)res.response)->code != FAIL_CODE_NOT_ALLOWED);
 }
 
 static int resolve_in_named_stack(struct kith *k, struct arena *mem)
@@ -107,9 +107,10 @@ static void resolve_directory(struct kith *k, struct arena *mem)
     if (!word || !volume_directory_is_current(bytes_str(word)) ||
         strncmp(k->verb->name, "volume ", strlen("volume ")) != 0 || is_about_stack(k))
         return;
-    struct conn_result a =
+    struct conn_result res =
         cli_request_once(k, WIRE_GET_VOLUMES, &(struct get_volumes){0}, REQUEST_MS);
-    const struct volume_list *all = !a.result && a.kind == WIRE_VOLUME_LIST ? a.response : NULL;
+    const struct volume_list *all =
+        !res.result && res.kind == WIRE_VOLUME_LIST ? res.response : NULL;
 
     for (uint32_t i = 0; all && i < all->volumes_n; i++) {
         const struct volume_info *v = &all->volumes[i];
@@ -127,7 +128,7 @@ static void resolve_directory(struct kith *k, struct arena *mem)
 int short_names_resolve(struct kith *k, struct arena *mem)
 {
     resolve_directory(k, mem);
-    bool changes =
+    bool mutates =
         count_names(k) &&
         is_command_among(k, " exec move restart restore rm rollback run scale start stop ");
 
@@ -149,7 +150,7 @@ int short_names_resolve(struct kith *k, struct arena *mem)
 
         if (full && !is_full_name(k, word))
             k->args.words[i] = full;
-        else if (full && changes)
+        else if (full && mutates)
             return kith_failed("%s could mean %s or the service outside the stack: write %s, or "
                                "run this in another directory",
                                word, full, full);
@@ -178,7 +179,7 @@ static const char *find_unique_match(struct kith *k, const struct stack_list *al
 void short_names_retry(struct kith *k)
 {
     const struct stack_list *all =
-        count_names(k) && !k->conn.has_changed ? list_stacks(k, "", REQUEST_MS) : NULL;
+        count_names(k) && !k->conn.change_accepted ? list_stacks(k, "", REQUEST_MS) : NULL;
     bool replaced = false;
 
     for (int i = 0; all && i < count_names(k); i++) {

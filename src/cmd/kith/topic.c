@@ -59,7 +59,7 @@ static int print_delivery(void *user, const struct delivery *messages)
 {
     struct kith *k = user;
 
-    view_response(&k->out, WIRE_DELIVERY, messages, kith_style(k, VIEW_MORE));
+    view_response(&k->out, WIRE_DELIVERY, messages, kith_style(k, VIEW_STREAM));
     return kith_print(k);
 }
 

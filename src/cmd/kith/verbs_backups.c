@@ -160,24 +160,25 @@ static bool matches_target(const struct backup_info *info, struct target target)
 
 /* Returns why this slot will never report an outcome for the request, or NULL if it has or still may. `timed_out`:
  * the time for its host to accept the request has passed. */
-static const char *lost_reason(const struct backup_info *info, const struct ulid *id, bool is_late)
+static const char *lost_reason(const struct backup_info *info, const struct ulid *id,
+                               bool timed_out)
 {
     if (ulid_equal(&info->request, id) && info->outcome != BACKUP_OUTCOME_PENDING)
         return NULL;
     if (info->state == BACKUP_STATE_UNAVAILABLE)
         return "its host is down. A restore is cancelled, unless it was already replacing the data; `kith backups -o wide` shows which when the host is back";
-    return is_late && !ulid_equal(&info->request, id)
+    return timed_out && !ulid_equal(&info->request, id)
                ? "its host has not accepted the request, or a later one has replaced it"
                : NULL;
 }
 
 static bool has_finished(const struct backup_list *all, struct target target, const struct ulid *id,
-                         bool is_late)
+                         bool timed_out)
 {
     for (uint32_t i = 0; i < all->backups_n; i++) {
         const struct backup_info *info = &all->backups[i];
 
-        if (matches_target(info, target) && !lost_reason(info, id, is_late) &&
+        if (matches_target(info, target) && !lost_reason(info, id, timed_out) &&
             (!ulid_equal(&info->request, id) || info->outcome == BACKUP_OUTCOME_PENDING))
             return false;
     }
@@ -189,7 +190,7 @@ static bool has_lost_host(const struct backup_list *all, struct target target,
 {
     for (uint32_t i = 0; i < all->backups_n; i++) {
         if (matches_target(&all->backups[i], target) &&
-            lost_reason(&all->backups[i], id, /* is_late= */ false))
+            lost_reason(&all->backups[i], id, /* timed_out= */ false))
             return true;
     }
     return false;
@@ -203,7 +204,7 @@ static int report_outcomes(struct kith *k, const struct backup_list *all, struct
 
     for (uint32_t i = 0; i < all->backups_n; i++) {
         const struct backup_info *info = &all->backups[i];
-        const char *lost = lost_reason(info, id, /* is_late= */ true);
+        const char *lost = lost_reason(info, id, /* timed_out= */ true);
 
         if (!matches_target(info, target))
             continue;
@@ -230,14 +231,14 @@ static int request_and_wait(struct kith *k, enum wire_kind kind, const void *req
                             const struct ulid *id)
 {
     struct target target = parse_target(k);
-    kith_time began_us = clock_now_us(), up_us = began_us;
+    kith_time began_us = clock_now_us(), last_up_us = began_us;
     int status = KITH_DONE, timeout_ms = cli_timeout_ms(k, INT_MAX);
 
     if (args_has(&k->args, FLAG_DETACH))
         return request_and_show(k, kind, request, WIRE_DONE);
     if (!request_checked(k, kind, request, WIRE_DONE, &status))
         return status;
-    k->conn.has_changed = true;
+    k->conn.change_accepted = true;
     while (clock_now_us() < began_us + timeout_ms * KITH_MS) {
         arena_reset(&k->mem);
         const struct backup_list *all = cli_request(
@@ -247,9 +248,10 @@ static int request_and_wait(struct kith *k, enum wire_kind kind, const void *req
             break;
         bool is_down = has_lost_host(all, target, id);
 
-        up_us = is_down ? up_us : clock_now_us();
-        if ((!is_down || clock_now_us() > up_us + DOWN_US) &&
-            has_finished(all, target, id, clock_now_us() > began_us + BACKUP_ACCEPT_MS * KITH_MS))
+        last_up_us = is_down ? last_up_us : clock_now_us();
+        if ((!is_down || clock_now_us() > last_up_us + DOWN_US) &&
+            has_finished(all, target, id,
+                         clock_now_us() > began_us + BACKUP_REQUEST_TTL_MS * KITH_MS))
             return report_outcomes(k, all, target, id);
         connection_pause();
     }
@@ -272,7 +274,7 @@ static bool read_time(const char *text, int64_t *ret_ms)
 {
     int64_t ago_us;
 
-    if (units_duration_us(bytes_str(text), &ago_us) == 0)
+    if (units_parse_duration_us(bytes_str(text), &ago_us) == 0)
         *ret_ms = clock_wall_us() / KITH_MS - ago_us / KITH_MS;
     else if (!rfc3339_read(text, ret_ms))
         return false;

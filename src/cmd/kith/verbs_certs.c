@@ -68,7 +68,7 @@ static bool read_pairs(struct kith *k, enum flag_id id, const struct pair **ret,
 
     *ret = pairs;
     for (*ret_n = 0; *ret_n < k->args.list_n[id]; ++*ret_n) {
-        if (!args_pair(bytes_str(k->args.list[id][*ret_n]), &pairs[*ret_n]))
+        if (!args_split_pair(bytes_str(k->args.list[id][*ret_n]), &pairs[*ret_n]))
             return false;
     }
     return true;
@@ -84,10 +84,10 @@ static int cmd_certs_dns(struct kith *k)
     if (!read_pairs(k, FLAG_SECRET, &d.secrets, &d.secrets_n) ||
         !read_pairs(k, FLAG_ENV, &d.variables, &d.variables_n))
         return kith_usage(k, "--secret takes VARIABLE=NAME, and --env takes VARIABLE=VALUE");
-    if (!args_texts(a, FLAG_ZONE, HTTPS_DNS_ZONES_MAX, HTTPS_DNS_ZONES_MAX_ITEMS, &d.zones,
-                    &d.zones_n, &k->mem) ||
-        !args_texts(a, FLAG_RESOLVER, HTTPS_DNS_RESOLVERS_MAX, HTTPS_DNS_RESOLVERS_MAX_ITEMS,
-                    &d.resolvers, &d.resolvers_n, &k->mem))
+    if (!args_split_list(a, FLAG_ZONE, HTTPS_DNS_ZONES_MAX, HTTPS_DNS_ZONES_MAX_ITEMS, &d.zones,
+                         &d.zones_n, &k->mem) ||
+        !args_split_list(a, FLAG_RESOLVER, HTTPS_DNS_RESOLVERS_MAX, HTTPS_DNS_RESOLVERS_MAX_ITEMS,
+                         &d.resolvers, &d.resolvers_n, &k->mem))
         return kith_usage(k, "--zone takes at most %d domains, and --resolver at most %d addresses",
                           HTTPS_DNS_ZONES_MAX_ITEMS, HTTPS_DNS_RESOLVERS_MAX_ITEMS);
     return send_change(k, WIRE_PUT_HTTPS_DNS, &(struct put_https_dns){.dns = d});

@@ -47,7 +47,7 @@ static int cmd_context_ls(struct kith *k)
 {
     const char *base = operator_dir_base(&k->conn, &k->mem);
     uint32_t n = 0;
-    const char **names = base ? contexts_names(base, &n, &k->mem) : NULL;
+    const char **names = base ? contexts_list_names(base, &n, &k->mem) : NULL;
     json_t *all = json_array();
     int width = (int)strlen("NAME");
 
@@ -65,7 +65,7 @@ static int cmd_context_ls(struct kith *k)
         print_hosts(k, &c);
         contexts_deinit(&c);
     }
-    if (object_wanted(k)) {
+    if (object_is_requested(k)) {
         buf_reset(&k->out);
         object_show(k, json_incref(all));
     }
@@ -83,7 +83,7 @@ static int cmd_context_show(struct kith *k)
             "no context is in use, so commands go to this machine's daemon: see `kith context ls`");
     if (operator_dir_load_context(&k->conn, name, &k->context, /* may_be_new= */ false))
         return KITH_FAILED;
-    if (object_wanted(k)) {
+    if (object_is_requested(k)) {
         object_show(k, context_to_json(k, c));
         return kith_print(k);
     }
@@ -110,7 +110,7 @@ static bool is_address(struct kith *k, const char *text)
     struct buf uri = {0};
     bool ok = ssh_is_address(text)
                   ? ssh_parse(&target, text, &k->mem)
-                  : !strpbrk(text, "\r\n") && address_uri(&uri, bytes_str(text)) == 0;
+                  : !strpbrk(text, "\r\n") && address_to_uri(&uri, bytes_str(text)) == 0;
 
     buf_deinit(&uri);
     return ok;

@@ -51,9 +51,10 @@ static int cmd_images_login(struct kith *k)
 {
     struct bytes registry = registry_login_normalize(bytes_str(kith_word(k, 0)), &k->mem);
     const char *user = kith_word(k, 1), *prefix = kith_word(k, 2);
-    struct bytes name = registry_login_secret(bytes_str(prefix ? prefix : ""), registry, &k->mem);
+    struct bytes name =
+        registry_login_secret_name(bytes_str(prefix ? prefix : ""), registry, &k->mem);
 
-    if (!label_ok(name))
+    if (!label_is_valid(name))
         return kith_usage(k, "REGISTRY is a host such as ghcr.io, and PREFIX the beginning of a "
                              "service's name, of up to 21 letters");
     if (!*user || strpbrk(user, ":\n"))

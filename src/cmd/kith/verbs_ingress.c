@@ -25,13 +25,13 @@ static int cmd_ingress_set(struct kith *k)
     const struct args *a = &k->args;
     struct put_ingress r = {0};
 
-    if (!args_texts(a, FLAG_HOSTS, PUT_INGRESS_HOSTS_MAX, PUT_INGRESS_HOSTS_MAX_ITEMS, &r.hosts,
-                    &r.hosts_n, &k->mem))
+    if (!args_split_list(a, FLAG_HOSTS, PUT_INGRESS_HOSTS_MAX, PUT_INGRESS_HOSTS_MAX_ITEMS,
+                         &r.hosts, &r.hosts_n, &k->mem))
         return kith_usage(k, "--hosts takes at most %d names or tags of up to %d bytes",
                           PUT_INGRESS_HOSTS_MAX_ITEMS, PUT_INGRESS_HOSTS_MAX);
-    if (!args_texts(a, FLAG_TRUSTED_PROXIES, PUT_INGRESS_TRUSTED_PROXIES_MAX,
-                    PUT_INGRESS_TRUSTED_PROXIES_MAX_ITEMS, &r.trusted_proxies, &r.trusted_proxies_n,
-                    &k->mem))
+    if (!args_split_list(a, FLAG_TRUSTED_PROXIES, PUT_INGRESS_TRUSTED_PROXIES_MAX,
+                         PUT_INGRESS_TRUSTED_PROXIES_MAX_ITEMS, &r.trusted_proxies,
+                         &r.trusted_proxies_n, &k->mem))
         return kith_usage(k, "--trusted-proxies takes at most %d addresses or ranges",
                           PUT_INGRESS_TRUSTED_PROXIES_MAX_ITEMS);
     if (!read_port(a, FLAG_HTTP_PORT, &r.http_port) ||
@@ -68,7 +68,7 @@ static int read_floating(struct kith *k, struct floating_options *ret)
     if ((*ret->hook && *ret->hook != '/') || strlen(ret->interface) >= IF_NAMESIZE)
         return kith_usage(k, "--hook is an absolute path, and --interface a name such as eth0");
     for (uint32_t i = 0; i < ret->secrets_n; i++) {
-        if (!args_pair(bytes_str(a->list[FLAG_SECRET][i]), &secrets[i]))
+        if (!args_split_pair(bytes_str(a->list[FLAG_SECRET][i]), &secrets[i]))
             return kith_usage(k, "--secret takes VARIABLE=NAME");
     }
     return KITH_DONE;
@@ -76,10 +76,10 @@ static int read_floating(struct kith *k, struct floating_options *ret)
 
 static int cmd_ingress_address(struct kith *k)
 {
-    struct floating_options order;
+    struct floating_options options;
     struct service_spec spec;
     struct wire_error err;
-    int status = read_floating(k, &order);
+    int status = read_floating(k, &options);
     const struct ingress_info *ingress =
         status ? NULL
                : cli_request(k, WIRE_GET_INGRESS, &(struct get_ingress){0}, WIRE_INGRESS_INFO,
@@ -94,10 +94,10 @@ static int cmd_ingress_address(struct kith *k)
         return kith_failed(
             "a floating address needs at most %d items in --hosts: select the ingress hosts by a tag",
             SERVICE_SPEC_PREFER_MAX_ITEMS);
-    order.port = ingress->http_port;
-    order.hosts = ingress->hosts;
-    order.hosts_n = ingress->hosts_n;
-    floating_service_fill(&spec, &order, &k->mem);
+    options.port = ingress->http_port;
+    options.hosts = ingress->hosts;
+    options.hosts_n = ingress->hosts_n;
+    floating_service_fill(&spec, &options, &k->mem);
     if (wire_check(&service_spec_struct, &spec, &err))
         return kith_usage(k, "%s: %s", err.field, err.why);
     struct apply request = {.id = connection_new_id(), .specs = &spec, .specs_n = 1};

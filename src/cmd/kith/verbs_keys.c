@@ -52,7 +52,7 @@ static int cmd_kv_get(struct kith *k)
         return kith_failed_with("not_found", "there is no key %s", kith_word(k, 0));
     struct bytes value = found->results[0].value;
 
-    if (object_wanted(k)) {
+    if (object_is_requested(k)) {
         object_show(k, key_to_json(k, found->results));
     } else if (terminal_is_tty()) {
         safe_lines(&k->out, value);
@@ -92,14 +92,14 @@ static int cmd_kv_ls(struct kith *k)
     json_t *all = json_array();
 
     for (uint32_t i = 0; i < found->results_n; i++) {
-        if (object_wanted(k)) {
+        if (object_is_requested(k)) {
             json_array_append_new(all, key_to_json(k, &found->results[i]));
         } else {
             safe_line(&k->out, found->results[i].key);
             buf_byte(&k->out, '\n');
         }
     }
-    if (object_wanted(k))
+    if (object_is_requested(k))
         object_show(k, json_incref(all));
     json_decref(all);
     return kith_print(k);

@@ -72,7 +72,7 @@ static int keep_or_remove_volumes(struct kith *k, const struct stack_info *stack
 static int tear_down_stack(struct kith *k, const struct stack_info *stack, struct arena *mem)
 {
     struct bytes *names = arena_array(mem, stack->services_n, sizeof(*names));
-    struct wait wait = {.names = names, .names_n = stack->services_n, .removed = true};
+    struct wait wait = {.names = names, .names_n = stack->services_n, .until_removed = true};
     struct remove_stack request = {.id = connection_new_id(), .stack = stack->name};
     int status = KITH_DONE;
 
@@ -110,7 +110,7 @@ static int kith_compose_config(struct kith *k)
     (void)compose_load(&project, &c, &options);
     if (local_project_report(&c, "the Compose project is invalid"))
         return KITH_FAILED;
-    if (!object_wanted(k))
+    if (!object_is_requested(k))
         k->args.format = VIEW_YAML;
     object_show(k, compose_model_json(&project, &k->mem));
     return kith_print(k);

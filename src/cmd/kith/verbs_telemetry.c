@@ -16,7 +16,7 @@ static int cmd_telemetry(struct kith *k)
 
     if (!info)
         return status;
-    if (object_wanted(k))
+    if (object_is_requested(k))
         (void)view_response(&k->out, WIRE_TELEMETRY_INFO, info, kith_style(k, VIEW_ONE));
     else
         telemetry_fields_print(&k->out, info, kith_style(k, VIEW_LIST).colours);
@@ -82,8 +82,8 @@ static bool read_headers(struct kith *k, enum flag_id id, struct telemetry_setti
 
 static bool read_logs(struct kith *k, struct telemetry_settings *s)
 {
-    if (!args_texts(&k->args, FLAG_LOGS, TELEMETRY_SETTINGS_LOGS_MAX,
-                    TELEMETRY_SETTINGS_LOGS_MAX_ITEMS, &s->logs, &s->logs_n, &k->mem))
+    if (!args_split_list(&k->args, FLAG_LOGS, TELEMETRY_SETTINGS_LOGS_MAX,
+                         TELEMETRY_SETTINGS_LOGS_MAX_ITEMS, &s->logs, &s->logs_n, &k->mem))
         return false;
     if (s->logs_n == 1 && bytes_equal_str(s->logs[0], "off"))
         s->logs_n = 0;
@@ -95,8 +95,8 @@ static bool read_interval(const char *text, struct telemetry_settings *s)
     int64_t us = 0;
 
     if (!is_off(text) &&
-        (units_duration_us(bytes_str(text), &us) != 0 || us < TELEMETRY_INTERVAL_MIN_MS * KITH_MS ||
-         us > TELEMETRY_INTERVAL_MAX_MS * KITH_MS))
+        (units_parse_duration_us(bytes_str(text), &us) != 0 ||
+         us < TELEMETRY_INTERVAL_MIN_MS * KITH_MS || us > TELEMETRY_INTERVAL_MAX_MS * KITH_MS))
         return false;
     s->metrics_interval_ms = (uint32_t)(us / KITH_MS);
     return true;
@@ -106,7 +106,7 @@ static bool read_sampling(const char *text, struct telemetry_settings *s)
 {
     s->traces = !is_off(text);
     s->sample_ppm = 0;
-    return !s->traces || units_percent_ppm(bytes_str(text), &s->sample_ppm) == 0;
+    return !s->traces || units_parse_percent(bytes_str(text), &s->sample_ppm) == 0;
 }
 
 static int read_flags(struct kith *k, struct telemetry_settings *s)

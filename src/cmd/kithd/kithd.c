@@ -71,8 +71,9 @@ static char *find_kith_run(struct arena *mem)
  * limit. */
 static void raise_limits(struct daemon *d)
 {
-    if (getrlimit(RLIMIT_NOFILE, &d->files) == 0) {
-        struct rlimit raised = {.rlim_cur = d->files.rlim_max, .rlim_max = d->files.rlim_max};
+    if (getrlimit(RLIMIT_NOFILE, &d->nofile_limit) == 0) {
+        struct rlimit raised = {.rlim_cur = d->nofile_limit.rlim_max,
+                                .rlim_max = d->nofile_limit.rlim_max};
         setrlimit(RLIMIT_NOFILE, &raised);
     }
 }
@@ -138,13 +139,13 @@ static int open_data_dir(struct daemon *d)
     if (store_open(&d->store, data, &why) != 0 ||
         identity_open(&d->identity, data, clock_wall_us() / KITH_MS, &why) != 0)
         return log_failure(data, &why);
-    storage_restrict(data);
+    storage_restrict_modes(data);
     if (d->flags.checkpoint_bytes > 0)
         store_set_checkpoint_size(d->store, d->flags.checkpoint_bytes);
     struct lookup_file_config lookups = {.dir = d->flags.lookups, .group = d->flags.lookup_group};
     if (lookup_file_open(&d->lookups, &lookups, &why) != 0)
         return log_failure("lookups", &why);
-    keys_sign_pair(&d->sign, &d->identity.seed);
+    keys_make_sign_pair(&d->sign_keys, &d->identity.seed);
     return 0;
 }
 
@@ -183,7 +184,7 @@ static int open_token(struct daemon *d, struct event_start *s)
 static int open_transport(struct daemon *d)
 {
     struct curve_pair own;
-    keys_curve_pair(&own, &d->sign);
+    keys_make_curve_pair(&own, &d->sign_keys);
     struct transport_config c = {
         .bases = d->flags.binds.bases,
         .bases_n = d->flags.binds.n,
@@ -217,7 +218,7 @@ static void stop_container_dns(struct kithd_network *n)
 
 /* Starts, moves or stops the DNS server for containers, which listens on the gateway of this host's address block.
  * Returns 0, or 1 with the error in *why. */
-static int serve_names(void *arg, const struct network_plan *plan, struct buf *why)
+static int update_container_dns(void *arg, const struct network_plan *plan, struct buf *why)
 {
     struct kithd_network *n = arg;
 
@@ -246,7 +247,11 @@ static void init_network(struct kithd_network *n, const struct dns_config *dns, 
                          const struct ulid *node, uint32_t mtu)
 {
     *n = (struct kithd_network){
-        .actor = {.data = data, .node = *node, .mtu = mtu, .serve_names = serve_names, .arg = n},
+        .actor = {.data = data,
+                  .node = *node,
+                  .mtu = mtu,
+                  .serve_names = update_container_dns,
+                  .arg = n},
         .dns_config = *dns,
         .addresses = {n->address},
     };
@@ -266,11 +271,11 @@ static int open_dns(struct daemon *d)
         .forwards = f->forwards,
         .forwards_n = f->forwards_n,
         .rate = f->rate,
-        .limit_local = f->rate_own,
+        .limit_local = f->limit_local,
         .respond = {.zone = {.domains_n = f->domains_n,
                              .ttl_s = f->ttl_s,
                              .negative_ttl_s = f->ttl_s,
-                             .near = f->near},
+                             .near = f->nearest_first},
                     .lookups = d->flags.lookups},
     };
     memcpy(d->dns_config.respond.zone.domains, f->domains, sizeof f->domains);
@@ -324,7 +329,7 @@ static int open_http(struct daemon *d)
         .name = all->name,
         .version = kith_version,
         .datacenter = f->datacenter,
-        .more_metrics = d->dns != NULL ? dns_metrics : NULL,
+        .more_metrics = d->dns != NULL ? dns_write_metrics : NULL,
         .more_arg = d->dns,
     };
     d->http = http_open(&d->http_config, &why);
@@ -351,13 +356,13 @@ static void open_history(struct daemon *d)
     d->history.config.file = d->flags.history ? history_file_open(d->flags.data) : NULL;
     if (d->history.config.file == NULL)
         return;
-    d->history.config.certificate_ends_s = tls_expires_s;
+    d->history.config.cert_expiry_s = tls_expires_s;
     d->history.http = d->http;
     d->history.dns = d->dns;
     d->history.config.data = d->flags.data;
     d->history.config.node = d->identity.id;
     d->history.config.name = d->flags.name;
-    d->history.config.lookups = count_lookups;
+    d->history.config.count_lookups = count_lookups;
     d->history.config.arg = &d->history;
     d->parts.recorder = recorder_new(&d->history.config);
 }
@@ -367,7 +372,7 @@ static void open_history(struct daemon *d)
 static void check_ingress_certs(const struct mesh_actor_config *mesh)
 {
     struct ingress_certs certs;
-    ingress_certs_init(&certs, &mesh->entry, mesh->check_certificates);
+    ingress_certs_init(&certs, &mesh->listeners, mesh->check_certificates);
     (void)ingress_certs_poll(&certs);
     ingress_certs_deinit(&certs);
 }
@@ -376,12 +381,12 @@ static void open_actors(struct daemon *d)
 {
     struct checks_config checks = {.data = d->flags.data,
                                    .kith_run = d->kith_run,
-                                   .open_files = d->files.rlim_cur,
+                                   .open_files = d->nofile_limit.rlim_cur,
                                    .user = d->flags.user};
     d->parts.store = d->store;
     d->parts.writer = writer_new(d->store);
     d->lookup_writer = (struct shell_lookups){
-        .file = d->lookups, .onward = d->http != NULL ? http_feed(d->http) : NULL};
+        .file = d->lookups, .forward_to = d->http != NULL ? http_lookup_socket(d->http) : NULL};
     shell_lookups_start(&d->lookup_writer);
     d->parts.lookups = &d->lookup_writer;
     d->parts.checks = checks_new(&checks);
@@ -399,10 +404,10 @@ static void open_actors(struct daemon *d)
     d->mesh = (struct mesh_actor_config){.data = d->flags.data,
                                          .kith_run = d->kith_run,
                                          .user = d->flags.user,
-                                         .open_files = d->files.rlim_cur,
-                                         .entry = {.addresses = d->flags.http.ingress,
-                                                   .addresses_n = d->flags.http.ingress_n,
-                                                   .certificates = d->flags.http.ingress_cert},
+                                         .open_files = d->nofile_limit.rlim_cur,
+                                         .listeners = {.addresses = d->flags.http.ingress,
+                                                       .addresses_n = d->flags.http.ingress_n,
+                                                       .certificates = d->flags.http.ingress_cert},
                                          .check_certificates = tls_check};
     d->parts.mesh = &d->mesh;
     if (listener_watch_init(&d->listeners, d->flags.bind, d->flags.port_low, d->flags.port_high))
@@ -411,7 +416,7 @@ static void open_actors(struct daemon *d)
     d->parts.procs = procs_start(d->procs);
     d->procs = NULL;
     if (d->http != NULL) {
-        d->parts.keys = http_keys(d->http);
+        d->parts.keys = http_key_socket(d->http);
         http_start(d->http, transport_context(d->parts.transport));
     }
     if (d->dns != NULL)
@@ -439,7 +444,7 @@ static void close_all(struct daemon *d)
     if (d->signal_fd >= 0)
         close(d->signal_fd);
     notify_close(&d->notify);
-    keys_wipe(&d->sign, sizeof d->sign);
+    keys_wipe(&d->sign_keys, sizeof d->sign_keys);
     keys_wipe(&d->identity, sizeof d->identity);
     buf_deinit(&d->token);
     buf_deinit(&d->http_token);
@@ -461,10 +466,10 @@ static int run_daemon(struct daemon *d)
     struct procs_config procs = {.data = d->flags.data,
                                  .kith_run = d->kith_run,
                                  .default_user = d->flags.user,
-                                 .open_files = d->files.rlim_cur,
+                                 .open_files = d->nofile_limit.rlim_cur,
                                  .image_bytes = d->flags.image_bytes};
     d->procs = procs_new(&procs);
-    struct procs_found found = procs_find(d->procs, &d->mem);
+    struct procs_found found = procs_adopt_all(d->procs, &d->mem);
     start.found = found.items;
     start.found_n = found.count;
     if (open_transport(d) != 0 || open_dns(d) != 0 || open_http(d) != 0)
@@ -506,15 +511,15 @@ static void tune_malloc(void)
 static bool print_requested_info(const struct flags *flags, struct buf *out)
 {
     if (flags->help)
-        flags_help(out);
+        flags_print_help(out);
     else if (flags->version)
         buf_printf(out, "kithd %s\n", kith_version);
     else if (flags->sample)
-        kithd_sample(out);
+        kithd_print_sample(out);
     else if (flags->manual)
-        kithd_manual(out);
+        kithd_print_manual(out);
     else if (flags->markdown)
-        kithd_markdown(out);
+        kithd_print_markdown(out);
     return out->len > 0;
 }
 
@@ -564,7 +569,7 @@ int main(int argc, char **argv)
     if (code == LOOP_RESTART && pid1_is_ours())
         return PID1_RESTART;
     if (code == LOOP_RESTART) {
-        setrlimit(RLIMIT_NOFILE, &d.files);
+        setrlimit(RLIMIT_NOFILE, &d.nofile_limit);
         if (notify_socket[0])
             setenv("NOTIFY_SOCKET", notify_socket, /* overwrite= */ 1);
         execv("/proc/self/exe", argv);

@@ -67,8 +67,8 @@ static int read_domains(struct flags_dns *f, const struct config *c, struct aren
 
 static int read_order(struct flags_dns *f, struct bytes text, struct buf *why)
 {
-    f->near = bytes_equal_str(text, "near");
-    if (text.len == 0 || f->near || bytes_equal_str(text, "rotate"))
+    f->nearest_first = bytes_equal_str(text, "near");
+    if (text.len == 0 || f->nearest_first || bytes_equal_str(text, "rotate"))
         return 0;
     buf_printf(why, "--dns-order \"" BYTES_FMT "\": expected rotate or near\n", BYTES_ARG(text));
     return 1;
@@ -78,7 +78,7 @@ static int read_ttl(struct flags_dns *f, struct bytes text, struct buf *why)
 {
     kith_time ttl_us = DNS_TTL_S * KITH_SEC;
 
-    if ((text.len > 0 && units_duration_us(text, &ttl_us) != 0) || ttl_us < 0 ||
+    if ((text.len > 0 && units_parse_duration_us(text, &ttl_us) != 0) || ttl_us < 0 ||
         ttl_us % KITH_SEC != 0 || ttl_us > DNS_TTL_MAX_S * KITH_SEC) {
         buf_printf(why,
                    "--dns-ttl \"" BYTES_FMT "\": expected whole seconds, such as 5s; up to 24h\n",
@@ -95,7 +95,7 @@ static int read_rate(struct flags_dns *f, struct bytes text, struct arena *mem, 
     const char *s = arena_str(mem, text);
 
     f->rate = DNS_RATE;
-    f->rate_own = text.len > 0;
+    f->limit_local = text.len > 0;
     if (text.len == 0 || (isdigit(text.data[0]) && sscanf(s, "%7u%c", &f->rate, &rest) == 1))
         return 0;
     buf_printf(why, "--dns-rate \"%s\": expected a number of answers per second, or 0\n", s);
@@ -103,7 +103,7 @@ static int read_rate(struct flags_dns *f, struct bytes text, struct arena *mem, 
 }
 
 /* Normalises ADDR[:PORT] to ADDR:PORT. */
-static const char *server_address(struct bytes text, struct arena *mem)
+static const char *add_default_port(struct bytes text, struct arena *mem)
 {
     const char *s = arena_str(mem, text);
     const char *colon = strchr(s, ':');
@@ -122,7 +122,7 @@ static int read_forwards(struct flags_dns *f, const struct config *c, struct are
     socklen_t len;
 
     for (uint32_t i = 0; i < c->dns_forwards_n; i++) {
-        const char *server = server_address(c->dns_forwards[i], mem);
+        const char *server = add_default_port(c->dns_forwards[i], mem);
 
         if (listen_parse(server, &addr, &len) != 0) {
             buf_printf(why,

@@ -23,7 +23,7 @@ struct flags_dns {
     unsigned domains_n;
     uint32_t ttl_s, rate;
     /* `nearest_first`: order endpoints by proximity. `limit_local`: the rate limit also applies to local clients. */
-    bool near, rate_own;
+    bool nearest_first, limit_local;
 };
 
 extern const struct flag kithd_dns_flags[];

@@ -21,7 +21,7 @@
 #define USER_DEFAULT        "nobody"
 #define BACK_WITHIN_DEFAULT (60 * KITH_SEC)
 #define DEVICES_MAX         16 /* per host */
-#define IMAGE_DEFAULT       (UINT64_C(10) << 30)
+#define IMAGE_BYTES_DEFAULT (UINT64_C(10) << 30)
 #define FLAGS_MAX           64 /* more than the number of flags */
 
 /* ---- the flags ---- */
@@ -89,7 +89,7 @@ static struct bytes join_bus_listeners(const struct config *c, struct arena *mem
     struct buf text = {0};
 
     for (uint32_t i = 0; i < c->bus_listeners_n; i++) {
-        if (!bus_listener_named(c->bus_listeners[i]))
+        if (!bus_listener_from_name(c->bus_listeners[i]))
             buf_printf(why,
                        "messages: unknown protocol " BYTES_FMT "; expected [mqtt, websocket]\n",
                        BYTES_ARG(c->bus_listeners[i]));
@@ -103,8 +103,7 @@ static struct bytes join_bus_listeners(const struct config *c, struct arena *mem
 
 /* Builds the tags that this host advertises. They also state whether it may run the message bus
  * (core/control/bus/bus_service.h), and with which extra protocols. Returns 0, or 1 with the error appended to *why. */
-static int kithd_tags_read(struct flags *f, const struct config *c, struct arena *mem,
-                           struct buf *why)
+static int build_tags(struct flags *f, const struct config *c, struct arena *mem, struct buf *why)
 {
     struct pair *tags = arena_array(mem, c->tags_n + 2, sizeof(*tags));
 
@@ -145,7 +144,7 @@ const struct flag *flags_at(size_t i)
     return i < kithd_dns_flags_n ? &kithd_dns_flags[i] : &trailing_flags[i - kithd_dns_flags_n];
 }
 
-void flags_help(struct buf *out)
+void flags_print_help(struct buf *out)
 {
     buf_str(out,
             "usage: kithd [FLAG]...\n"
@@ -191,7 +190,7 @@ static int refuse_unknown(const char *arg, size_t len, struct buf *why)
     size_t n = flags_count();
     for (size_t i = 0; i < n; i++)
         names[i] = flags_at(i)->name;
-    const char *near = nearest(bytes_of(arg, len), names, n);
+    const char *near = nearest_word(bytes_of(arg, len), names, n);
     if (near != NULL)
         buf_printf(why, "unknown flag %.*s: did you mean %s?\n", (int)len, arg, near);
     else
@@ -199,7 +198,7 @@ static int refuse_unknown(const char *arg, size_t len, struct buf *why)
     return 1;
 }
 
-static bool only_prints(const struct given_flags *g)
+static bool has_info_flag(const struct given_flags *g)
 {
     return g->help || g->version || g->sample || g->manual || g->markdown;
 }
@@ -217,7 +216,7 @@ static bool apply_cli_only_flag(struct given_flags *g, const char *name, const c
     else if (strcmp(name, "--restore") == 0)
         g->restore = value;
     else
-        return only_prints(g);
+        return has_info_flag(g);
     return true;
 }
 
@@ -235,7 +234,7 @@ static int apply_flag(struct given_flags *g, const struct flag *f, const char *v
     spec_errors_init(&errors, "", (struct bytes){0}, mem);
     if (config_apply_flag(&g->config, f->name + 2, bytes_str(value), wanted, mem, &errors) == 0)
         return 0;
-    buf_printf(why, "%s\n", errors.list[0].what);
+    buf_printf(why, "%s\n", errors.list[0].message);
     return 1;
 }
 
@@ -328,8 +327,8 @@ static void merge_config_file(struct config *c, const struct config *file)
         c->history = file->history;
     if (c->conflicts_us == 0)
         c->conflicts_us = file->conflicts_us;
-    if (c->horizon_us == 0)
-        c->horizon_us = file->horizon_us;
+    if (c->forget_after_us == 0)
+        c->forget_after_us = file->forget_after_us;
     if (c->vote_away_us == 0)
         c->vote_away_us = file->vote_away_us;
     if (c->stream_rate == 0)
@@ -406,7 +405,7 @@ static int read_addresses(struct flags *f, const struct config *c, struct arena 
                                      .seeds_n = c->seeds_n,
                                      .port_base = f->port_base};
     struct listen_addresses addresses;
-    if (listen_addresses_read(&addresses, &options, mem, why) != 0)
+    if (listen_addresses_parse(&addresses, &options, mem, why) != 0)
         return 1;
     f->bind = addresses.bind;
     f->advertise = addresses.advertise;
@@ -422,7 +421,7 @@ static int read_addresses(struct flags *f, const struct config *c, struct arena 
     return 1;
 }
 
-static int read_range(struct flags *f, struct bytes text, struct arena *mem, struct buf *why)
+static int read_port_range(struct flags *f, struct bytes text, struct arena *mem, struct buf *why)
 {
     unsigned low, high;
     char rest;
@@ -451,7 +450,7 @@ static int read_network(struct flags *f, const struct config *c, struct buf *why
     return 1;
 }
 
-static int read_level(struct flags *f, struct bytes text, struct arena *mem, struct buf *why)
+static int read_log_level(struct flags *f, struct bytes text, struct arena *mem, struct buf *why)
 {
     const char *s = text.len > 0 ? arena_str(mem, text) : "info";
     if (log_parse_level(&f->log_level, s) == 0)
@@ -475,7 +474,7 @@ static struct bytes seed_uri(struct bytes seed, struct arena *mem)
     return bytes_str(uri);
 }
 
-static const char *text_or(struct bytes text, const char *other, struct arena *mem)
+static const char *text_or_default(struct bytes text, const char *other, struct arena *mem)
 {
     return text.len > 0 ? arena_str(mem, text) : other;
 }
@@ -503,26 +502,26 @@ static const char *host_name(struct arena *mem)
 static int resolve_settings(struct flags *f, const struct config *c, struct arena *mem,
                             struct buf *why)
 {
-    f->data = text_or(c->data, FLAGS_DATA, mem);
+    f->data = text_or_default(c->data, FLAGS_DATA, mem);
     f->socket = c->data.len > 0 ? arena_printf(mem, "%s/kithd.sock", f->data) : FLAGS_SOCKET;
     f->data = make_absolute(f->data, mem);
     f->lookups = make_absolute(c->lookup.len > 0 ? arena_str(mem, c->lookup)
                                                  : arena_printf(mem, "%s/lookup", f->data),
                                mem);
-    f->lookup_group = text_or(c->lookup_group, NULL, mem);
+    f->lookup_group = text_or_default(c->lookup_group, NULL, mem);
     f->name = c->name.len > 0 ? arena_str(mem, c->name) : host_name(mem);
-    f->token = text_or(c->token, NULL, mem);
-    f->user = geteuid() == 0 ? text_or(c->user, USER_DEFAULT, mem) : "";
+    f->token = text_or_default(c->token, NULL, mem);
+    f->user = geteuid() == 0 ? text_or_default(c->user, USER_DEFAULT, mem) : "";
     f->wan = c->profile == CONFIG_PROFILE_WAN;
     f->history = c->history != CONFIG_HISTORY_OFF;
     f->conflicts_us = c->conflicts_us;
-    f->horizon_us = c->horizon_us;
+    f->horizon_us = c->forget_after_us;
     f->vote_away_us = c->vote_away_us;
     f->back_within_us = c->back_within_us > 0 ? c->back_within_us : BACK_WITHIN_DEFAULT;
     f->checkpoint_bytes = c->checkpoint_bytes;
     f->stream_rate = c->stream_rate != 0 ? c->stream_rate : STREAM_ACTOR_RATE;
-    f->hook = text_or(c->hook, NULL, mem);
-    f->image_bytes = c->image_bytes != 0 ? c->image_bytes : IMAGE_DEFAULT;
+    f->hook = text_or_default(c->hook, NULL, mem);
+    f->image_bytes = c->image_bytes != 0 ? c->image_bytes : IMAGE_BYTES_DEFAULT;
     f->insecure = c->insecure;
     f->bind_by_default = c->binds_n == 0;
     f->check_scripts = c->check_scripts;
@@ -533,9 +532,10 @@ static int resolve_settings(struct flags *f, const struct config *c, struct aren
         seeds[i] = seed_uri(c->seeds[i], mem);
     f->seeds = seeds;
     f->seeds_n = c->seeds_n;
-    if (kithd_tags_read(f, c, mem, why) != 0 || read_addresses(f, c, mem, why) != 0 ||
-        read_range(f, c->ports, mem, why) != 0 || host_shares_read(&f->shares, c, mem, why) != 0 ||
-        read_network(f, c, why) != 0 || read_level(f, c->log_level, mem, why) != 0)
+    if (build_tags(f, c, mem, why) != 0 || read_addresses(f, c, mem, why) != 0 ||
+        read_port_range(f, c->ports, mem, why) != 0 ||
+        host_shares_read(&f->shares, c, mem, why) != 0 || read_network(f, c, why) != 0 ||
+        read_log_level(f, c->log_level, mem, why) != 0)
         return 1;
     if (f->http.ingress_cert != NULL) /* HAProxy has another working directory */
         f->http.ingress_cert = make_absolute(f->http.ingress_cert, mem);
@@ -553,7 +553,7 @@ int flags_read(struct flags *ret, int argc, char **argv, struct arena *mem, stru
     ret->sample = g.sample;
     ret->manual = g.manual;
     ret->markdown = g.markdown;
-    if (only_prints(&g))
+    if (has_info_flag(&g))
         return 0;
     if (g.file != NULL && read_file(&g, mem, why) != 0)
         return 1;

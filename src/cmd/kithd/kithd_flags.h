@@ -61,6 +61,6 @@ struct flags { /* strings point into the arena of flags_read(), or into argv */
  * nothing. */
 int flags_read(struct flags *ret, int argc, char **argv, struct arena *mem, struct buf *why);
 
-void flags_help(struct buf *out);
+void flags_print_help(struct buf *out);
 
 #endif

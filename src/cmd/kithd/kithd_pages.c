@@ -17,7 +17,7 @@ static void put_example(struct buf *out, const char *example)
     buf_printf(out, "#%.*s\n", end ? (int)(end - example) : (int)strlen(example), example);
 }
 
-void kithd_sample(struct buf *out)
+void kithd_print_sample(struct buf *out)
 {
     buf_str(out,
             "# Configuration of kithd, the Kith daemon. Every key is also a flag (kithd --help), "
@@ -34,42 +34,44 @@ void kithd_sample(struct buf *out)
     }
 }
 
-void kithd_manual(struct buf *out)
+void kithd_print_manual(struct buf *out)
 {
-    roff_title(out, "kithd", 8, kith_version, "the daemon of a host in a Kith cluster");
-    roff_section(out, "SYNOPSIS");
+    roff_write_title(out, "kithd", 8, kith_version, "the daemon of a host in a Kith cluster");
+    roff_write_section(out, "SYNOPSIS");
     buf_str(out, "\\fBkithd\\fR [\\fB\\-\\-config\\fR \\fIFILE\\fR] [\\fIFLAG\\fR]...\n");
-    roff_section(out, "DESCRIPTION");
-    roff_text(out,
-              "Runs a host of a cluster: it joins through a seed address, keeps a full copy of the "
-              "cluster state, takes part in\n"
-              "scheduling, and runs the instances that are placed on this host. Use kith(1) to "
-              "inspect and change the cluster.");
-    roff_section(out, "OPTIONS");
+    roff_write_section(out, "DESCRIPTION");
+    roff_write_text(
+        out, "Runs a host of a cluster: it joins through a seed address, keeps a full copy of the "
+             "cluster state, takes part in\n"
+             "scheduling, and runs the instances that are placed on this host. Use kith(1) to "
+             "inspect and change the cluster.");
+    roff_write_section(out, "OPTIONS");
     for (size_t i = 0; i < flags_count(); i++) {
         const struct flag *f = flags_at(i);
         struct buf term = {0};
 
         buf_printf(&term, "%s%s%s", f->name, f->value ? " " : "", f->value ? f->value : "");
-        roff_item(out, buf_cstr(&term), f->help);
+        roff_write_item(out, buf_cstr(&term), f->help);
         buf_deinit(&term);
     }
-    roff_section(out, "SIGNALS");
-    roff_item(out, "SIGTERM",
-              "stops the daemon and leaves its services running, to be adopted at the next start. "
-              "During a system\n"
-              "shutdown, and as process 1 of a container, the host leaves the cluster and stops "
-              "its services");
-    roff_item(out, "SIGINT",
-              "leaves the cluster: other hosts take over, and the services on this host stop");
-    roff_item(out, "SIGHUP", "reloads the HTTP certificate and reopens the access log");
-    roff_section(out, "FILES");
-    roff_item(out, "/etc/kith/kithd.yaml",
-              "the configuration that the systemd unit uses; kithd --sample shows all keys");
-    roff_item(out, "/var/lib/kith",
-              "the host's identity, the cluster state, and the data directories of services");
-    roff_item(out, "/run/kith/kithd.sock", "the socket that kith(1) connects to");
-    roff_section(out, "SEE ALSO");
+    roff_write_section(out, "SIGNALS");
+    roff_write_item(
+        out, "SIGTERM",
+        "stops the daemon and leaves its services running, to be adopted at the next start. "
+        "During a system\n"
+        "shutdown, and as process 1 of a container, the host leaves the cluster and stops "
+        "its services");
+    roff_write_item(
+        out, "SIGINT",
+        "leaves the cluster: other hosts take over, and the services on this host stop");
+    roff_write_item(out, "SIGHUP", "reloads the HTTP certificate and reopens the access log");
+    roff_write_section(out, "FILES");
+    roff_write_item(out, "/etc/kith/kithd.yaml",
+                    "the configuration that the systemd unit uses; kithd --sample shows all keys");
+    roff_write_item(out, "/var/lib/kith",
+                    "the host's identity, the cluster state, and the data directories of services");
+    roff_write_item(out, "/run/kith/kithd.sock", "the socket that kith(1) connects to");
+    roff_write_section(out, "SEE ALSO");
     buf_str(out, "\\fBkith\\fR(1)\n");
 }
 
@@ -79,7 +81,7 @@ static void put_cell(struct buf *out, const char *text)
         buf_printf(out, "%s%c", *c == '|' ? "\\" : "", *c == '\n' ? ' ' : *c);
 }
 
-void kithd_markdown(struct buf *out)
+void kithd_print_markdown(struct buf *out)
 {
     buf_str(
         out,

@@ -3,9 +3,9 @@
 /* The sample configuration and the manual page of kithd, generated from the same table of flags as --help. */
 #include "lib/base/buf.h"
 
-void kithd_sample(
+void kithd_print_sample(
     struct buf *out); /* a configuration file: every key, explained and commented out */
-void kithd_manual(struct buf *out);   /* a manual page */
-void kithd_markdown(struct buf *out); /* docs/reference/kithd.md */
+void kithd_print_manual(struct buf *out);   /* a manual page */
+void kithd_print_markdown(struct buf *out); /* docs/reference/kithd.md */
 
 #endif

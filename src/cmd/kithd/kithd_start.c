@@ -32,7 +32,7 @@ void kithd_start_fill(struct event_start *s, struct daemon *d)
     struct member_addr *addrs = arena_array(&d->mem, 3 * LISTEN_ADDRESSES_MAX, sizeof *addrs);
     *s = (struct event_start){
         .node = d->identity.id,
-        .boot = identity_fresh_id(clock_wall_us() / KITH_MS),
+        .boot = identity_new_id(clock_wall_us() / KITH_MS),
         .name = bytes_str(f->name),
         .cluster_name = bytes_str(f->http.datacenter),
         .host = bytes_str(f->advertise),
@@ -55,17 +55,17 @@ void kithd_start_fill(struct event_start *s, struct daemon *d)
         .check_other_hosts = f->check_other_hosts,
         .ingress = f->http.ingress_n > 0,
         .insecure = f->insecure,
-        .sign_public = d->sign.public_key,
+        .sign_public = d->sign_keys.public_key,
         .version = bytes_str(kith_version),
     };
     s->architectures = architecture_list(&s->architectures_n, &d->mem);
     char *hostname = arena_alloc(&d->mem, HOST_NAME_MAX + 1);
     if (gethostname(hostname, HOST_NAME_MAX) == 0)
         s->hostname = bytes_str(hostname);
-    s->claims = host_shares_apply(&f->shares, &s->capacity, shell_host_disk(f->data));
+    s->claims = host_shares_apply(&f->shares, &s->capacity, shell_host_disk_size(f->data));
     s->interfaces_n = shell_host_addresses(&s->interfaces, &d->mem);
     identity_random(&s->seed, sizeof s->seed);
-    memcpy(s->sign_secret, d->sign.secret, sizeof s->sign_secret);
+    memcpy(s->sign_secret, d->sign_keys.secret, sizeof s->sign_secret);
     add_addresses(s, addrs, ADDR_ROLE_PROBE, SOCKET_PROBE, d);
     add_addresses(s, addrs, ADDR_ROLE_PUB, SOCKET_SUB, d);
     add_addresses(s, addrs, ADDR_ROLE_BULK, SOCKET_BULK, d);
@@ -99,8 +99,8 @@ static int load_stored_state(struct event_start *s, struct daemon *d)
 static void load_audit(struct event_start *s, struct daemon *d)
 {
     struct buf line = {0};
-    (void)audit_files_last(&line,
-                           arena_printf(&d->mem, "%s/" AUDIT_FILES_DIRECTORY, d->flags.data));
+    (void)audit_files_read_last(&line,
+                                arena_printf(&d->mem, "%s/" AUDIT_FILES_DIRECTORY, d->flags.data));
     s->audit_last = arena_bytes(&d->mem, buf_bytes(&line));
     buf_deinit(&line);
 }

@@ -40,11 +40,11 @@ struct daemon {
     struct lookup_file *lookups;
     struct shell_lookups lookup_writer;
     struct identity identity;
-    struct sign_pair sign;
+    struct sign_pair sign_keys;
     struct buf token; /* the encoded join token; empty: none */
     struct token decoded_token;
     char *kith_run;
-    struct rlimit files; /* the original RLIMIT_NOFILE */
+    struct rlimit nofile_limit; /* the original RLIMIT_NOFILE */
     int signal_fd;
     struct notify notify;
     struct procs *procs; /* NULL once its actor owns it */

@@ -32,9 +32,9 @@ report_bad_line(struct audit_check *c, uint64_t line, const char *format, ...)
 {
     va_list args;
 
-    if (c->bad)
+    if (c->bad_line)
         return;
-    c->bad = line;
+    c->bad_line = line;
     buf_printf(&c->why, "line %llu ", NUMBER(line));
     va_start(args, format);
     buf_vprintf(&c->why, format, args);
@@ -60,10 +60,10 @@ static void report_chain_break(struct audit_check *c, const struct key32 *hash)
 
 static uint64_t line_after(const struct audit_check *c, uint64_t number)
 {
-    return number < c->first ? c->first : number + 1;
+    return number < c->first_line ? c->first_line : number + 1;
 }
 
-static void check_order(struct audit_check *c, const struct audit_head *head)
+static void check_head_order(struct audit_check *c, const struct audit_head *head)
 {
     bool earlier = bytes_compare(bytes_str(head->time.s), bytes_str(c->latest.time.s)) < 0;
 
@@ -88,7 +88,7 @@ static void check_head(struct audit_check *c, const struct audit_head *head, uin
 {
     report_chain_break(c, &head->chain.hash);
     if (is_same_key32(&head->chain.hash, &c->end.hash))
-        check_order(c, head);
+        check_head_order(c, head);
     else if (is_same_key32(&head->chain.prev, &c->end.prev))
         report_bad_line(c, c->end.number, "was changed");
     else
@@ -103,12 +103,12 @@ static void check_external_heads(struct audit_check *c)
 {
     uint64_t good = c->external_to;
 
-    for (; c->external_at < c->external_n &&
-           c->external[c->external_at].chain.number <= c->end.number;
-         c->external_at++) {
-        if (c->external[c->external_at].chain.number < c->end.number)
+    for (; c->next_external < c->external_n &&
+           c->external[c->next_external].chain.number <= c->end.number;
+         c->next_external++) {
+        if (c->external[c->next_external].chain.number < c->end.number)
             continue; /* signs a line that is no longer retained */
-        check_head(c, &c->external[c->external_at], good);
+        check_head(c, &c->external[c->next_external], good);
         c->external_to = c->end.number;
     }
 }
@@ -118,7 +118,7 @@ static void check_head_line(struct audit_check *c, const struct audit_line *line
     struct audit_head head;
     struct buf note = {0};
 
-    audit_line_note(&note, line);
+    audit_line_get_note(&note, line);
     if (!audit_head_read(&head, buf_bytes(&note)) ||
         !bytes_equal_str(line->node, ulid_text(&head.node).s))
         report_bad_line(c, line->number, "was changed: it has no head with a valid signature");
@@ -134,9 +134,9 @@ static void check_head_line(struct audit_check *c, const struct audit_line *line
 
 /* ---- lines ---- */
 
-static void check_first(struct audit_check *c, const struct audit_line *line)
+static void check_first_line(struct audit_check *c, const struct audit_line *line)
 {
-    c->first = line->number;
+    c->first_line = line->number;
     if (c->unreadable)
         report_bad_line(c, line->number > c->unreadable ? line->number - c->unreadable : 1,
                         "was changed: it cannot be read");
@@ -144,7 +144,7 @@ static void check_first(struct audit_check *c, const struct audit_line *line)
         report_bad_line(c, 1, "was changed");
 }
 
-static void check_next(struct audit_check *c, const struct audit_line *line)
+static void check_next_line(struct audit_check *c, const struct audit_line *line)
 {
     uint64_t expected = c->end.number + 1;
     bool follows = is_same_key32(&line->prev, &c->end.hash);
@@ -156,8 +156,8 @@ static void check_next(struct audit_check *c, const struct audit_line *line)
         report_bad_line(c, expected, "is missing: line %llu is in its place", NUMBER(line->number));
     c->broken = !follows;
     if (c->broken)
-        c->repaired_hash = audit_line_hash_after(line, &c->end.hash);
-    else if (!c->bad && bytes_equal_str(line->verb, AUDIT_VERB_HEAD))
+        c->repaired_hash = audit_line_rehash(line, &c->end.hash);
+    else if (!c->bad_line && bytes_equal_str(line->verb, AUDIT_VERB_HEAD))
         check_head_line(c, line);
 }
 
@@ -166,14 +166,14 @@ static bool skip_early_line(struct audit_check *c, struct bytes text)
 {
     struct audit_line line;
 
-    if (!c->since.s[0] || (c->first && !c->skipping))
+    if (!c->since.s[0] || (c->first_line && !c->skipping))
         return false;
     if (!audit_line_read(&line, text))
         return true; /* if the line was in the checked range, the next one will break the chain */
     c->skipping = is_too_early(c, line.time);
     if (c->skipping) {
         c->skipped = true;
-        c->first = line.number;
+        c->first_line = line.number;
         c->end = audit_line_chain(&line);
     }
     return c->skipping;
@@ -183,24 +183,24 @@ void audit_check_line(struct audit_check *c, struct bytes text)
 {
     struct audit_line line;
 
-    if (c->bad || skip_early_line(c, text))
+    if (c->bad_line || skip_early_line(c, text))
         return;
     if (!audit_line_read(&line, text)) {
         c->unreadable++;
         report_chain_break(c, /* hash= */ NULL);
-        if (c->first)
+        if (c->first_line)
             report_bad_line(c, c->end.number + 1, "was changed: it cannot be read");
         return;
     }
-    if (c->first)
-        check_next(c, &line);
+    if (c->first_line)
+        check_next_line(c, &line);
     else
-        check_first(c, &line);
-    if (c->bad)
+        check_first_line(c, &line);
+    if (c->bad_line)
         return;
     c->end = audit_line_chain(&line);
     if (bytes_equal_str(line.verb, AUDIT_VERB_ROTATE))
-        c->kept_from = audit_line_number(&line, "kept_from");
+        c->kept_from = audit_line_get_number(&line, "kept_from");
     check_external_heads(c);
 }
 
@@ -211,16 +211,16 @@ void audit_check_end(struct audit_check *c)
     if (c->skipping)
         check_external_heads(c);
     report_chain_break(c, /* hash= */ NULL);
-    if (!c->first && c->unreadable)
+    if (!c->first_line && c->unreadable)
         report_bad_line(c, 1, "was changed: it cannot be read");
-    if (c->external_at < c->external_n)
+    if (c->next_external < c->external_n)
         report_bad_line(c, c->end.number + 1,
                         "is missing: the log was truncated, because line %llu was signed at %s",
                         NUMBER(c->external[c->external_n - 1].chain.number),
                         c->external[c->external_n - 1].time.s);
-    if (c->first > expected && !c->skipped)
+    if (c->first_line > expected && !c->skipped)
         report_bad_line(
             c, expected,
             "is missing: the log begins with line %llu, and no rotation removed the earlier lines",
-            NUMBER(c->first));
+            NUMBER(c->first_line));
 }

@@ -20,9 +20,9 @@ struct audit_check {         /* zero-initialize before use */
     /* Still skipping lines older than `since`; at least one line was skipped. */
     bool skipping, skipped;
     struct audit_head *external; /* heads from outside the log, sorted by line number; owned */
-    uint32_t external_n, external_at;
+    uint32_t external_n, next_external;
     struct audit_chain end;
-    uint64_t first;      /* number of the first line; 0 if none was read */
+    uint64_t first_line; /* number of the first line; 0 if none was read */
     uint64_t unreadable; /* count of lines that could not be parsed */
     /* The first retained line, according to the last `rotate` line; 0 if there was none. */
     uint64_t kept_from;
@@ -33,7 +33,7 @@ struct audit_check {         /* zero-initialize before use */
     uint64_t latest_from;      /* first line that the last checked head added to the signed range */
     uint64_t heads, signed_to; /* number of valid heads, and the last line that they cover */
     uint64_t external_to;      /* last line that an external head covers */
-    uint64_t bad;              /* the first bad line; 0 if none so far */
+    uint64_t bad_line;         /* the first bad line; 0 if none so far */
     struct buf why;            /* describes the bad line */
 };
 

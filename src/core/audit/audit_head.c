@@ -5,12 +5,12 @@
 
 #define ORIGIN "kith/audit/"
 
-void audit_head_pair(struct sign_pair *ret, struct bytes secret, const struct ulid *node)
+void audit_head_derive_keys(struct sign_pair *ret, struct bytes secret, const struct ulid *node)
 {
     struct key32 seed;
 
     keys_mac(&seed, secret, "kith audit heads", ulid_bytes(node));
-    keys_sign_pair(ret, &seed);
+    keys_make_sign_pair(ret, &seed);
     keys_wipe(&seed, sizeof(seed));
 }
 

@@ -23,7 +23,7 @@ struct audit_head {
 };
 
 /* Derives the key pair that a host uses only to sign heads, from the secret key of its identity. */
-void audit_head_pair(struct sign_pair *ret, struct bytes secret, const struct ulid *node);
+void audit_head_derive_keys(struct sign_pair *ret, struct bytes secret, const struct ulid *node);
 
 void audit_head_write(struct buf *out, const struct ulid *node, const struct audit_chain *chain,
                       int64_t wall_ms, const struct sign_pair *pair);

@@ -23,7 +23,7 @@ static void put_digits(char *at, size_t width, int64_t number)
 struct audit_time audit_time_of(int64_t wall_ms)
 {
     int64_t ms = wall_ms < 0 ? 0 : wall_ms > LAST_MS ? LAST_MS : wall_ms, s = ms / 1000;
-    struct civil date = civil_of(s / CIVIL_DAY);
+    struct civil date = civil_from_days(s / CIVIL_DAY);
     struct audit_time ret = {"0000-00-00T00:00:00.000Z"};
 
     put_digits(ret.s, 4, date.year);
@@ -50,7 +50,7 @@ static void put_escaped(struct buf *out, struct bytes raw)
 {
     struct arena mem = {0};
     struct bytes text =
-        wire_text_ok(raw) ? wire_text_clip(raw, TEXT_MAX) : wire_text_make(&mem, raw, TEXT_MAX);
+        wire_text_ok(raw) ? wire_text_clip(raw, TEXT_MAX) : wire_text_sanitize(&mem, raw, TEXT_MAX);
 
     json_escape(out, text, JSON_STYLE_AUDIT);
     arena_deinit(&mem);
@@ -99,7 +99,7 @@ static void put_objects(struct buf *out, const struct audit_entry *e)
         buf_byte(out, ']');
 }
 
-static void put_rest(struct buf *out, const struct audit_entry *e)
+static void put_entry_fields(struct buf *out, const struct audit_entry *e)
 {
     put_text(out, "verb", e->verb);
     put_text(out, "host", e->host);
@@ -137,7 +137,7 @@ void audit_line_write(struct buf *out, struct audit_chain *chain, const struct a
     buf_str(out, "\",\"node\":\"");
     buf_str(out, ulid_text(&e->node).s);
     buf_byte(out, '"');
-    put_rest(out, e);
+    put_entry_fields(out, e);
     buf_str(out, "}\n");
     assert(out->len - begin <= AUDIT_LINE_MAX);
     chain->prev = chain->hash;
@@ -242,7 +242,7 @@ struct audit_chain audit_line_chain(const struct audit_line *line)
     return (struct audit_chain){line->number, hash_of(line->text), line->prev};
 }
 
-struct key32 audit_line_hash_after(const struct audit_line *line, const struct key32 *prev)
+struct key32 audit_line_rehash(const struct audit_line *line, const struct key32 *prev)
 {
     struct bytes rest = line->text;
     size_t before =
@@ -274,14 +274,14 @@ static struct bytes find_field(const struct audit_line *line, const char *name)
     return (struct bytes){0};
 }
 
-struct bytes audit_line_text(const struct audit_line *line, const char *name)
+struct bytes audit_line_get_text(const struct audit_line *line, const char *name)
 {
     struct bytes rest = find_field(line, name);
 
     return skip_literal(&rest, "\"") ? consume_string(&rest) : (struct bytes){0};
 }
 
-uint64_t audit_line_number(const struct audit_line *line, const char *name)
+uint64_t audit_line_get_number(const struct audit_line *line, const char *name)
 {
     struct bytes rest = find_field(line, name);
     uint64_t number;
@@ -289,9 +289,9 @@ uint64_t audit_line_number(const struct audit_line *line, const char *name)
     return audit_line_read_number(&number, consume_digits(&rest)) ? number : 0;
 }
 
-void audit_line_note(struct buf *out, const struct audit_line *line)
+void audit_line_get_note(struct buf *out, const struct audit_line *line)
 {
-    for (struct bytes rest = audit_line_text(line, "note"); rest.len;)
+    for (struct bytes rest = audit_line_get_text(line, "note"); rest.len;)
         buf_byte(out, skip_literal(&rest, "\\n") ? '\n' : consume_bytes(&rest, 1).data[0]);
 }
 
@@ -322,19 +322,19 @@ static bool strip_star(struct bytes *text)
 static bool object_matches(struct bytes wanted, struct bytes object)
 {
     const uint8_t *colon = object.len ? memchr(object.data, ':', object.len) : NULL;
-    bool all_wanted = strip_star(&wanted), all = strip_star(&object) && colon;
+    bool wanted_is_prefix = strip_star(&wanted), object_is_prefix = strip_star(&object) && colon;
 
     if (colon && !memchr(wanted.data, ':', wanted.len)) {
         (void)consume_bytes(&object, (size_t)(colon + 1 - object.data));
-        all = all && object.len;
+        object_is_prefix = object_is_prefix && object.len;
     }
-    return bytes_equal(wanted, object) || (all_wanted && bytes_starts(object, wanted)) ||
-           (all && bytes_starts(wanted, object));
+    return bytes_equal(wanted, object) || (wanted_is_prefix && bytes_starts(object, wanted)) ||
+           (object_is_prefix && bytes_starts(wanted, object));
 }
 
 static bool has_matching_object(const struct audit_line *line, struct bytes wanted)
 {
-    bool found = object_matches(wanted, audit_line_text(line, "object"));
+    bool found = object_matches(wanted, audit_line_get_text(line, "object"));
     struct bytes rest = find_field(line, "others");
 
     while (!found && (skip_literal(&rest, "[\"") || skip_literal(&rest, ",\"")))
@@ -353,8 +353,8 @@ bool audit_filter_matches(const struct audit_filter *f, struct bytes text)
         bytes_equal_str(line.verb, AUDIT_VERB_HEAD) ||
         bytes_equal_str(line.verb, AUDIT_VERB_CROSS) != (f->part == AUDIT_PART_RESIDENCY))
         return false;
-    if (who.len && !bytes_equal(audit_line_text(&line, "who"), who) &&
-        !bytes_equal(audit_line_text(&line, "accessor"), who))
+    if (who.len && !bytes_equal(audit_line_get_text(&line, "who"), who) &&
+        !bytes_equal(audit_line_get_text(&line, "accessor"), who))
         return false;
     return !f->object.len || has_matching_object(&line, buf_bytes(&f->object));
 }

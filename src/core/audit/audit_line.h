@@ -63,13 +63,13 @@ bool audit_line_read(struct audit_line *ret, struct bytes text);
 /* Returns the chain state of a log that ends with this line. */
 struct audit_chain audit_line_chain(const struct audit_line *line);
 /* Returns the hash that the line would have with a different `prev`. */
-struct key32 audit_line_hash_after(const struct audit_line *line, const struct key32 *prev);
+struct key32 audit_line_rehash(const struct audit_line *line, const struct key32 *prev);
 
 /* Return a string field (still escaped) or a number field; empty or 0 if the field is missing. */
-struct bytes audit_line_text(const struct audit_line *line, const char *name);
-uint64_t audit_line_number(const struct audit_line *line, const char *name);
+struct bytes audit_line_get_text(const struct audit_line *line, const char *name);
+uint64_t audit_line_get_number(const struct audit_line *line, const char *name);
 /* Appends the unescaped signed note of a `head` line. */
-void audit_line_note(struct buf *out, const struct audit_line *line);
+void audit_line_get_note(struct buf *out, const struct audit_line *line);
 /* Parses a decimal number of at most 18 digits. Returns false on any other text. */
 bool audit_line_read_number(uint64_t *ret, struct bytes text);
 

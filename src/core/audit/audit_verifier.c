@@ -29,7 +29,7 @@ void audit_verifier_begin_log(struct audit_verifier *v, const struct ulid *node,
 {
     v->reading = true;
     v->current.node = *node;
-    v->current.host = wire_text_make(&v->mem, host, AUDIT_VERDICT_HOST_MAX);
+    v->current.host = wire_text_sanitize(&v->mem, host, AUDIT_VERDICT_HOST_MAX);
     for (size_t i = 0; i < v->heads_n; i++) {
         if (ulid_equal(&v->heads[i].node, node))
             audit_check_add_head(&v->check, &v->heads[i]);
@@ -40,7 +40,7 @@ static bool is_covered_by_trusted_head(const struct audit_verifier *v)
 {
     for (size_t i = 0; i < v->trusted_n; i++) {
         if (ulid_equal(&v->heads[i].node, &v->current.node) &&
-            v->heads[i].chain.number >= v->check.first)
+            v->heads[i].chain.number >= v->check.first_line)
             return true;
     }
     return false;
@@ -53,17 +53,17 @@ void audit_verifier_end_log(struct audit_verifier *v, const char *obstacle)
 
     if (!obstacle)
         audit_check_end(c);
-    else if (!c->bad)
+    else if (!c->bad_line)
         buf_printf(&c->why, "it cannot be verified: %s", obstacle);
     ret->good = !c->why.len;
     if (ret->good && v->trusted_n && !is_covered_by_trusted_head(v))
         v->on_uncovered(ret->host);
-    ret->first = c->first;
+    ret->first = c->first_line;
     ret->last = c->end.number;
     ret->heads = c->heads;
     ret->signed_to = c->signed_to;
-    ret->bad_line = c->bad;
-    ret->why = wire_text_make(&v->mem, buf_bytes(&c->why), AUDIT_VERDICT_WHY_MAX);
+    ret->bad_line = c->bad_line;
+    ret->why = wire_text_sanitize(&v->mem, buf_bytes(&c->why), AUDIT_VERDICT_WHY_MAX);
     v->verdicts = mem_grow(v->verdicts, v->verdicts_n + 1, sizeof(*v->verdicts));
     v->verdicts[v->verdicts_n++] = *ret;
     audit_check_deinit(c);
@@ -86,13 +86,13 @@ static void select_log(struct audit_verifier *v, struct bytes text)
     if (v->reading && !ulid_equal(&node, &v->current.node) && !follows)
         audit_verifier_end_log(v, /* obstacle= */ NULL);
     if (!v->reading)
-        audit_verifier_begin_log(v, &node, audit_line_text(&line, "host"));
+        audit_verifier_begin_log(v, &node, audit_line_get_text(&line, "host"));
 }
 
 void audit_verifier_add_lines(struct audit_verifier *v, struct bytes lines)
 {
     for (struct bytes line; audit_line_next(&lines, &line);) {
-        if (v->mixed || !v->reading)
+        if (v->multi_host || !v->reading)
             select_log(v, line);
         audit_check_line(&v->check, line);
     }

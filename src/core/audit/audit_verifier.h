@@ -7,7 +7,7 @@
 #include "core/audit/audit_check.h"
 
 struct audit_verifier { /* zero-initialize, then optionally set check.since */
-    bool mixed;         /* the lines of several hosts follow each other, as in an export */
+    bool multi_host;    /* the lines of several hosts follow each other, as in an export */
     /* Called for a valid log if no trusted head covers any of its lines. Required if trusted_n is not 0. */
     void (*on_uncovered)(struct bytes host);
 

@@ -29,7 +29,7 @@ const char *access_read_object(struct access_object *ret, struct bytes text)
     size_t at = colon ? (size_t)(colon - text.data) : text.len;
     uint32_t kind;
 
-    *ret = authority_all(OBJECT_KIND_ANY);
+    *ret = authority_wildcard(OBJECT_KIND_ANY);
     if (bytes_equal_str(text, "*"))
         return NULL;
     if (!read_name(&object_kind_enum, bytes_of(text.data, at), &kind))

@@ -17,7 +17,7 @@ void access_print_object(struct buf *out, const struct access_object *object);
 /* Example output: "write on key:shop/cart". */
 void access_print_rule(struct buf *out, const struct access_rule *rule);
 /* Appends one sentence that explains the verdict and names the deciding rule. KV keys may hold arbitrary bytes, so
- * pass the result through wire_text_make(). */
+ * pass the result through wire_text_sanitize(). */
 void access_explain(struct buf *out, const struct authority_subject *who,
                     const struct access_rule *need, const struct authority_verdict *verdict);
 

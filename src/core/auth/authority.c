@@ -6,12 +6,12 @@
  * the object. */
 #define IDENTITY_RULES 3u
 
-struct access_object authority_one(enum object_kind kind, struct bytes name)
+struct access_object authority_object(enum object_kind kind, struct bytes name)
 {
     return (struct access_object){.kind = kind, .name = name};
 }
 
-struct access_object authority_all(enum object_kind kind)
+struct access_object authority_wildcard(enum object_kind kind)
 {
     return (struct access_object){.kind = kind, .prefix = true};
 }
@@ -105,27 +105,27 @@ static void find_best_rule(struct rule_match *best, const struct authority_role 
     }
 }
 
-static uint32_t identity_rules(const struct authority_role *role,
-                               struct access_rule ret[IDENTITY_RULES])
+static uint32_t get_implied_rules(const struct authority_role *role,
+                                  struct access_rule ret[IDENTITY_RULES])
 {
     if (role->identity.kind == OBJECT_KIND_ANY)
         return 0;
     ret[0] = (struct access_rule){ACCESS_RIGHT_WRITE, role->identity};
-    ret[1] = (struct access_rule){ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_SERVICE)};
-    ret[2] = (struct access_rule){ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_NODE)};
+    ret[1] = (struct access_rule){ACCESS_RIGHT_SEE, authority_wildcard(OBJECT_KIND_SERVICE)};
+    ret[2] = (struct access_rule){ACCESS_RIGHT_SEE, authority_wildcard(OBJECT_KIND_NODE)};
     return role->identity.kind == OBJECT_KIND_SERVICE ? IDENTITY_RULES : IDENTITY_RULES - 1;
 }
 
-static void combine_matches(struct rule_match *sum, const struct rule_match *one)
+static void combine_matches(struct rule_match *combined, const struct rule_match *match)
 {
-    if (one->score && (!sum->score || takes_precedence(one->rule.may, sum->rule.may)))
-        *sum = *one;
+    if (match->score && (!combined->score || takes_precedence(match->rule.may, combined->rule.may)))
+        *combined = *match;
 }
 
 static struct rule_match evaluate_object(const struct authority_subject *who,
                                          const struct access_object *object)
 {
-    struct rule_match sum = {0}, policies = {0};
+    struct rule_match combined = {0}, policies = {0};
     struct access_rule implied[IDENTITY_RULES];
     struct access_object owner = {.kind = OBJECT_KIND_STACK};
 
@@ -137,22 +137,22 @@ static struct rule_match evaluate_object(const struct authority_subject *who,
 
     for (uint32_t i = 0; i < who->roles_n; i++) {
         const struct authority_role *role = &who->roles[i];
-        uint32_t implied_n = identity_rules(role, implied);
+        uint32_t implied_n = get_implied_rules(role, implied);
         struct rule_match own = {0};
         struct rule_match *best = implied_n || (role->row && role->row->policy) ? &policies : &own;
 
         find_best_rule(best, role, implied, implied_n, object, /* stack= */ NULL);
         if (role->row)
             find_best_rule(best, role, role->row->rules, role->row->rules_n, object, stack);
-        combine_matches(&sum, &own);
+        combine_matches(&combined, &own);
     }
-    combine_matches(&sum, &policies);
-    return sum;
+    combine_matches(&combined, &policies);
+    return combined;
 }
 
-static bool is_allowed(const struct rule_match *c, enum access_right permission)
+static bool is_allowed(const struct rule_match *m, enum access_right permission)
 {
-    return c->score && c->rule.may != ACCESS_RIGHT_DENY && c->rule.may >= permission;
+    return m->score && m->rule.may != ACCESS_RIGHT_DENY && m->rule.may >= permission;
 }
 
 /* ---- all names with a prefix ---- */
@@ -183,59 +183,59 @@ static struct rule_match evaluate_prefix(const struct authority_subject *who,
                                          enum access_right permission,
                                          const struct access_object *object)
 {
-    struct rule_match c = evaluate_object(who, object);
+    struct rule_match m = evaluate_object(who, object);
     struct access_rule implied[IDENTITY_RULES];
 
-    for (uint32_t i = 0; i < who->roles_n && is_allowed(&c, permission); i++) {
+    for (uint32_t i = 0; i < who->roles_n && is_allowed(&m, permission); i++) {
         const struct authority_role *role = &who->roles[i];
 
-        check_nested_rules(who, permission, object, implied, identity_rules(role, implied), &c);
+        check_nested_rules(who, permission, object, implied, get_implied_rules(role, implied), &m);
         if (role->row)
-            check_nested_rules(who, permission, object, role->row->rules, role->row->rules_n, &c);
+            check_nested_rules(who, permission, object, role->row->rules, role->row->rules_n, &m);
     }
-    return c;
+    return m;
 }
 
 static struct rule_match evaluate_everything(const struct authority_subject *who,
                                              enum access_right permission)
 {
-    struct access_object all = authority_all(OBJECT_KIND_ANY);
-    struct rule_match c = evaluate_object(who, &all);
+    struct access_object all = authority_wildcard(OBJECT_KIND_ANY);
+    struct rule_match m = evaluate_object(who, &all);
 
-    for (uint32_t i = 0; i < who->roles_n && is_allowed(&c, permission); i++) {
+    for (uint32_t i = 0; i < who->roles_n && is_allowed(&m, permission); i++) {
         const struct role_row *row = who->roles[i].row;
         struct access_rule implied[IDENTITY_RULES];
-        uint32_t implied_n = identity_rules(&who->roles[i], implied);
+        uint32_t implied_n = get_implied_rules(&who->roles[i], implied);
 
-        for (uint32_t k = 0; k < implied_n + (row ? row->rules_n : 0) && is_allowed(&c, permission);
+        for (uint32_t k = 0; k < implied_n + (row ? row->rules_n : 0) && is_allowed(&m, permission);
              k++) {
             struct rule_match nested = evaluate_object(
                 who, k < implied_n ? &implied[k].on : &row->rules[k - implied_n].on);
 
             if (!is_allowed(&nested, permission))
-                c = nested;
+                m = nested;
         }
     }
-    return c;
+    return m;
 }
 
 bool authority_allows(const struct authority_subject *who, enum access_right permission,
                       struct access_object object, struct authority_verdict *why)
 {
-    struct rule_match c = object.kind == OBJECT_KIND_ANY ? evaluate_everything(who, permission)
+    struct rule_match m = object.kind == OBJECT_KIND_ANY ? evaluate_everything(who, permission)
                           : object.prefix                ? evaluate_prefix(who, permission, &object)
                                                          : evaluate_object(who, &object);
-    bool allowed = is_allowed(&c, permission);
+    bool allowed = is_allowed(&m, permission);
 
     if (!why)
         return allowed;
-    *why = (struct authority_verdict){.allowed = allowed, .rule = c.rule};
-    if (c.role)
-        why->role = c.role->row && c.role->row->label.len ? c.role->row->label : c.role->name;
+    *why = (struct authority_verdict){.allowed = allowed, .rule = m.rule};
+    if (m.role)
+        why->role = m.role->row && m.role->row->label.len ? m.role->row->label : m.role->name;
     return allowed;
 }
 
-struct access_object authority_topics(struct bytes pattern)
+struct access_object authority_topic_object(struct bytes pattern)
 {
     size_t len = 0;
 
@@ -248,12 +248,12 @@ struct access_object authority_topics(struct bytes pattern)
 
 uint32_t authority_subscribed_topics(struct bytes pattern, struct access_object ret[2])
 {
-    ret[0] = authority_topics(pattern);
+    ret[0] = authority_topic_object(pattern);
     size_t len = ret[0].name.len;
 
     if (!ret[0].prefix || !len || pattern.data[len] != '#')
         return 1;
-    ret[1] = authority_one(OBJECT_KIND_TOPIC, bytes_of(pattern.data, len - 1));
+    ret[1] = authority_object(OBJECT_KIND_TOPIC, bytes_of(pattern.data, len - 1));
     return 2;
 }
 
@@ -272,22 +272,22 @@ bool authority_may_subscribe(const struct authority_subject *who, const struct b
 
 struct role_row authority_describe_role(const struct authority_role *role, struct arena *mem)
 {
-    struct role_row shown = role->row ? *role->row : (struct role_row){.name = role->name};
-    struct access_rule *rules = arena_array(mem, IDENTITY_RULES + shown.rules_n, sizeof(*rules));
-    uint32_t n = identity_rules(role, rules);
+    struct role_row row = role->row ? *role->row : (struct role_row){.name = role->name};
+    struct access_rule *rules = arena_array(mem, IDENTITY_RULES + row.rules_n, sizeof(*rules));
+    uint32_t n = get_implied_rules(role, rules);
 
-    shown.policy = shown.policy || n > 0;
-    for (uint32_t i = 0; i < shown.rules_n && n < ROLE_ROW_RULES_MAX_ITEMS; i++)
-        rules[n++] = shown.rules[i];
-    shown.rules = rules;
-    shown.rules_n = n;
-    shown.source = (struct bytes){0};
-    return shown;
+    row.policy = row.policy || n > 0;
+    for (uint32_t i = 0; i < row.rules_n && n < ROLE_ROW_RULES_MAX_ITEMS; i++)
+        rules[n++] = row.rules[i];
+    row.rules = rules;
+    row.rules_n = n;
+    row.source = (struct bytes){0};
+    return row;
 }
 
 bool authority_is_admin(const struct authority_subject *who)
 {
-    return authority_allows(who, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ANY),
+    return authority_allows(who, ACCESS_RIGHT_GRANT, authority_wildcard(OBJECT_KIND_ANY),
                             /* why= */ NULL);
 }
 

@@ -58,13 +58,13 @@ bool authority_allows(const struct authority_subject *who, enum access_right per
                       struct access_object object, struct authority_verdict *why);
 
 /* Construct a single object, or all objects of a kind (everything for OBJECT_KIND_ANY). */
-struct access_object authority_one(enum object_kind kind, struct bytes name);
-struct access_object authority_all(enum object_kind kind);
+struct access_object authority_object(enum object_kind kind, struct bytes name);
+struct access_object authority_wildcard(enum object_kind kind);
 
 /* Returns an object that covers all topics that a pattern or NATS subject can match: its prefix up to the first
  * wildcard. */
-struct access_object authority_topics(struct bytes pattern);
-/* Like authority_topics(), for a subscription, where `a.#` also matches `a`. Returns the number of objects. */
+struct access_object authority_topic_object(struct bytes pattern);
+/* Like authority_topic_object(), for a subscription, where `a.#` also matches `a`. Returns the number of objects. */
 uint32_t authority_subscribed_topics(struct bytes pattern, struct access_object ret[2]);
 /* Returns whether `who` may read all topics that the patterns match. */
 bool authority_may_subscribe(const struct authority_subject *who, const struct bytes *patterns,

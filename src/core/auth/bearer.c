@@ -6,7 +6,7 @@
 #include <string.h>
 
 /* Contains only byte arrays, so it has no padding. */
-struct content {
+struct token_content {
     struct bearer_origin origin;
     struct bearer_secret secret;
 };
@@ -34,25 +34,25 @@ const char *bearer_problem_text(enum bearer_problem problem)
 void bearer_print(struct buf *out, const struct bearer_origin *origin,
                   const struct bearer_secret *secret)
 {
-    struct content all = {*origin, *secret};
+    struct token_content content = {*origin, *secret};
 
     buf_str(out, BEARER_PREFIX);
-    base64_print(out, bytes_of(&all, sizeof(all)), BASE64_URL);
-    keys_wipe(&all, sizeof(all));
+    base64_print(out, bytes_of(&content, sizeof(content)), BASE64_URL);
+    keys_wipe(&content, sizeof(content));
 }
 
 bool bearer_read(struct bearer_origin *ret_origin, struct bearer_secret *ret, struct bytes text)
 {
     struct bytes prefix = bytes_str(BEARER_PREFIX);
-    struct content all;
+    struct token_content content;
 
     if (!bytes_starts(text, prefix) ||
-        !base64_read_exact(&all, sizeof(all),
+        !base64_read_exact(&content, sizeof(content),
                            bytes_of(text.data + prefix.len, text.len - prefix.len), BASE64_URL))
         return false;
-    *ret_origin = all.origin;
-    *ret = all.secret;
-    keys_wipe(&all, sizeof(all));
+    *ret_origin = content.origin;
+    *ret = content.secret;
+    keys_wipe(&content, sizeof(content));
     return true;
 }
 
@@ -86,8 +86,8 @@ enum bearer_problem bearer_hash_text(struct key32 *ret, struct bytes text,
     return ulid_equal(&origin.cluster, cluster) ? BEARER_GOOD : BEARER_FOREIGN;
 }
 
-struct bearer_secret bearer_of_instance(const struct key32 *key, const struct ulid *instance,
-                                        int64_t started_ms)
+struct bearer_secret bearer_derive_secret(const struct key32 *key, const struct ulid *instance,
+                                          int64_t started_ms)
 {
     uint8_t start[sizeof(instance->b) + sizeof(started_ms)];
     struct bearer_secret secret;

@@ -48,8 +48,8 @@ enum bearer_problem bearer_hash_text(struct key32 *ret, struct bytes text,
                                      const struct ulid *cluster);
 
 /* Derives the token secret for one start of an instance from a key of its host. */
-struct bearer_secret bearer_of_instance(const struct key32 *key, const struct ulid *instance,
-                                        int64_t started_ms);
+struct bearer_secret bearer_derive_secret(const struct key32 *key, const struct ulid *instance,
+                                          int64_t started_ms);
 
 /* Derives a UUID by hashing, so it reveals nothing about the input. Used for a token's accessor (its public
  * identifier) and for the ID of a name. */

@@ -23,7 +23,7 @@ static void derive_pair(struct sign_pair *ret, struct key32 *seed, const struct 
                         const char *context, struct bytes what)
 {
     keys_mac(seed, bytes_of(bus->b, sizeof(bus->b)), context, what);
-    keys_sign_pair(ret, seed);
+    keys_make_sign_pair(ret, seed);
 }
 
 /* ---- nkeys ---- */
@@ -120,17 +120,17 @@ static void print_user(struct buf *out, const struct key32 *bus, struct bytes na
     keys_wipe(&seed, sizeof(seed));
 }
 
-void bus_keys_user(struct buf *out, const struct key32 *bus, struct bytes name)
+void bus_keys_print_user(struct buf *out, const struct key32 *bus, struct bytes name)
 {
     print_user(out, bus, name, /* is_seed= */ false);
 }
 
-void bus_keys_seed(struct buf *out, const struct key32 *bus, struct bytes name)
+void bus_keys_print_seed(struct buf *out, const struct key32 *bus, struct bytes name)
 {
     print_user(out, bus, name, /* is_seed= */ true);
 }
 
-void bus_keys_password(struct buf *out, const struct key32 *bus, struct bytes name)
+void bus_keys_print_password(struct buf *out, const struct key32 *bus, struct bytes name)
 {
     struct key32 secret;
 
@@ -141,20 +141,20 @@ void bus_keys_password(struct buf *out, const struct key32 *bus, struct bytes na
 
 /* ---- certificates ---- */
 
-static void write_certificate(struct buf *out, const struct x509 *c, const struct sign_pair *by)
+static void write_certificate(struct buf *out, const struct x509 *c, const struct sign_pair *signer)
 {
     uint8_t signature[KEYS_SIGNATURE_BYTES];
-    struct buf body = {0}, whole = {0};
+    struct buf body = {0}, der = {0};
 
-    x509_body(&body, c);
-    keys_sign_plain(signature, buf_bytes(&body), by);
-    x509_certificate(&whole, buf_bytes(&body), signature);
-    armor_write(out, X509_LABEL, buf_bytes(&whole));
+    x509_write_body(&body, c);
+    keys_sign_plain(signature, buf_bytes(&body), signer);
+    x509_write_certificate(&der, buf_bytes(&body), signature);
+    armor_write(out, X509_LABEL, buf_bytes(&der));
     buf_deinit(&body);
-    buf_deinit(&whole);
+    buf_deinit(&der);
 }
 
-void bus_keys_ca(struct buf *out, const struct key32 *bus)
+void bus_keys_print_ca(struct buf *out, const struct key32 *bus)
 {
     struct sign_pair ca;
     struct key32 seed;
@@ -186,7 +186,7 @@ static size_t read_address(uint8_t ret[16], struct bytes text)
     return inet_pton(AF_INET6, buf, ret) == 1 ? 16 : 0;
 }
 
-void bus_keys_certificate(struct buf *out, const struct key32 *bus, struct bytes address)
+void bus_keys_print_cert(struct buf *out, const struct key32 *bus, struct bytes address)
 {
     /* The first name is the one in DNS. Some clients, such as Node's, expect "localhost" when they connect by
      * address. */
@@ -201,7 +201,7 @@ void bus_keys_certificate(struct buf *out, const struct key32 *bus, struct bytes
         return;
     derive_pair(&ca, &seed, bus, "kith messages authority", (struct bytes){0});
     derive_pair(&server, &seed, bus, "kith messages server", address);
-    x509_secret(&secret, &seed);
+    x509_write_private_key(&secret, &seed);
     armor_write(out, X509_KEY_LABEL, buf_bytes(&secret));
     write_certificate(out,
                       &(struct x509){.issuer = bytes_str(DOMAIN),

@@ -13,20 +13,20 @@
 void bus_keys_derive(struct key32 *ret, const struct key32 *ring_secret);
 
 /* Append the nkey of the user `name`: the public key (U...) for servers, or the secret seed (SU...) for the client. */
-void bus_keys_user(struct buf *out, const struct key32 *bus, struct bytes name);
-void bus_keys_seed(struct buf *out, const struct key32 *bus, struct bytes name);
+void bus_keys_print_user(struct buf *out, const struct key32 *bus, struct bytes name);
+void bus_keys_print_seed(struct buf *out, const struct key32 *bus, struct bytes name);
 
 /* Appends the user's password for MQTT, whose clients cannot sign. */
-void bus_keys_password(struct buf *out, const struct key32 *bus, struct bytes name);
+void bus_keys_print_password(struct buf *out, const struct key32 *bus, struct bytes name);
 
 /* Appends a key in the nkey text format. */
 void bus_keys_print(struct buf *out, const struct key32 *key, bool is_seed);
 /* Parses the seed that a client signs with. Returns false if the text is not a user seed. */
 bool bus_keys_read_seed(struct key32 *ret, struct bytes text);
 
-/* bus_keys_ca() appends the CA certificate as PEM. bus_keys_certificate() appends the secret key and certificate of
- * the server at `address`, or nothing if `address` is not an IP address. */
-void bus_keys_ca(struct buf *out, const struct key32 *bus);
-void bus_keys_certificate(struct buf *out, const struct key32 *bus, struct bytes address);
+/* bus_keys_print_ca() appends the CA certificate as PEM. bus_keys_print_cert() appends the secret key and
+ * certificate of the server at `address`, or nothing if `address` is not an IP address. */
+void bus_keys_print_ca(struct buf *out, const struct key32 *bus);
+void bus_keys_print_cert(struct buf *out, const struct key32 *bus, struct bytes address);
 
 #endif

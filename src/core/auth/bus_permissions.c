@@ -5,7 +5,7 @@
 #include <string.h>
 
 /* later.SUBJECT, for delayed messages, is granted together with SUBJECT, never on its own. */
-#define LATER           "later"
+#define DELAYED_PREFIX  "later"
 #define SCOPES_PER_RULE 3u /* maximum number of scopes per rule or named topic */
 
 /* A topic or topic prefix whose verdict may differ from that of the enclosing prefix. */
@@ -44,7 +44,7 @@ static struct bytes first_word(struct bytes name)
     return bytes_of(name.data, len);
 }
 
-static bool ends_word(struct bytes name)
+static bool ends_with_dot(struct bytes name)
 {
     return name.len && name.data[name.len - 1] == '.';
 }
@@ -58,8 +58,8 @@ static void add_scope(struct topic_scopes *s, struct bytes name, bool prefix)
         if (s->items[i].prefix == prefix && bytes_equal(s->items[i].name, name))
             return;
     }
-    if ((!prefix || ends_word(name)) && subject_ok(subject) && !authority_topics(name).prefix &&
-        !bytes_equal_str(first_word(name), LATER))
+    if ((!prefix || ends_with_dot(name)) && subject_is_valid(subject) &&
+        !authority_topic_object(name).prefix && !bytes_equal_str(first_word(name), DELAYED_PREFIX))
         scope.subject = subject;
     s->items[s->count++] = scope;
 }
@@ -72,8 +72,8 @@ static void add_topics(struct topic_scopes *s, const struct access_object *on)
     add_scope(s, name, on->prefix);
     if (!on->prefix || !name.len)
         return;
-    add_scope(s, bytes_of(name.data, name.len - ends_word(name)), /* prefix= */ false);
-    if (!ends_word(name))
+    add_scope(s, bytes_of(name.data, name.len - ends_with_dot(name)), /* prefix= */ false);
+    if (!ends_with_dot(name))
         add_scope(s, normalize_and_append(name, ".", s->mem), /* prefix= */ true);
 }
 
@@ -131,7 +131,7 @@ static struct topic_scopes find_scopes(const struct authority_subject *who,
     return s;
 }
 
-static bool is_below(const struct topic_scope *inner, const struct topic_scope *outer)
+static bool is_nested_in(const struct topic_scope *inner, const struct topic_scope *outer)
 {
     return inner != outer && outer->prefix && bytes_starts(inner->name, outer->name);
 }
@@ -146,18 +146,19 @@ static void evaluate_scopes(struct topic_scopes *s, const struct authority_subje
         struct bytes name =
             scope->prefix ? normalize_and_append(scope->name, "*", s->mem) : scope->name;
 
-        scope->allowed = authority_allows(who, permission, authority_one(OBJECT_KIND_TOPIC, name),
-                                          /* why= */ NULL);
+        scope->allowed =
+            authority_allows(who, permission, authority_object(OBJECT_KIND_TOPIC, name),
+                             /* why= */ NULL);
     }
     for (struct topic_scope *scope = s->items; scope < end; scope++) {
         scope->deniable = !scope->allowed && scope->subject.len;
         for (const struct topic_scope *other = s->items; other < end && scope->deniable; other++)
-            scope->deniable = !(other->allowed && is_below(other, scope));
+            scope->deniable = !(other->allowed && is_nested_in(other, scope));
     }
     for (struct topic_scope *scope = s->items; scope < end; scope++) {
         scope->grantable = scope->allowed && scope->subject.len;
         for (const struct topic_scope *other = s->items; other < end && scope->grantable; other++)
-            scope->grantable = other->allowed || other->deniable || !is_below(other, scope);
+            scope->grantable = other->allowed || other->deniable || !is_nested_in(other, scope);
     }
 }
 
@@ -175,8 +176,8 @@ static struct bus_permission find_permission(struct topic_scopes *s,
         bool in_granted = false, in_denied = false;
 
         for (const struct topic_scope *other = s->items; other < end; other++) {
-            in_granted = in_granted || (other->grantable && is_below(scope, other));
-            in_denied = in_denied || (other->deniable && is_below(scope, other));
+            in_granted = in_granted || (other->grantable && is_nested_in(scope, other));
+            in_denied = in_denied || (other->deniable && is_nested_in(scope, other));
         }
         if (scope->grantable && !in_granted)
             p.allow.items[p.allow.count++] = scope->subject;
@@ -189,7 +190,7 @@ static struct bus_permission find_permission(struct topic_scopes *s,
 static bool is_allowed_on_all(const struct authority_subject *who, enum access_right permission,
                               enum object_kind kind)
 {
-    return authority_allows(who, permission, authority_all(kind), /* why= */ NULL);
+    return authority_allows(who, permission, authority_wildcard(kind), /* why= */ NULL);
 }
 
 static struct bus_subjects find_streams(const struct authority_subject *who,
@@ -220,8 +221,8 @@ static struct bus_subjects find_streams(const struct authority_subject *who,
     return ret;
 }
 
-void bus_permissions_find(struct bus_permissions *ret, const struct authority_subject *who,
-                          const struct access_object *named, uint32_t named_n, struct arena *mem)
+void bus_permissions_build(struct bus_permissions *ret, const struct authority_subject *who,
+                           const struct access_object *named, uint32_t named_n, struct arena *mem)
 {
     *ret =
         (struct bus_permissions){.all = is_allowed_on_all(who, ACCESS_RIGHT_RUN, OBJECT_KIND_ANY)};
@@ -231,8 +232,8 @@ void bus_permissions_find(struct bus_permissions *ret, const struct authority_su
 
     ret->publish = find_permission(&s, who, ACCESS_RIGHT_WRITE);
     ret->subscribe = find_permission(&s, who, ACCESS_RIGHT_READ);
-    ret->seen = find_streams(who, ACCESS_RIGHT_SEE, named, named_n, mem);
-    ret->read = find_streams(who, ACCESS_RIGHT_READ, named, named_n, mem);
+    ret->visible_streams = find_streams(who, ACCESS_RIGHT_SEE, named, named_n, mem);
+    ret->readable_streams = find_streams(who, ACCESS_RIGHT_READ, named, named_n, mem);
     /* May read every message. */
     if (is_allowed_on_all(who, ACCESS_RIGHT_READ, OBJECT_KIND_TOPIC) &&
         is_allowed_on_all(who, ACCESS_RIGHT_READ, OBJECT_KIND_STREAM)) {
@@ -241,7 +242,7 @@ void bus_permissions_find(struct bus_permissions *ret, const struct authority_su
     }
 }
 
-bool bus_permissions_any(const struct authority_subject *who)
+bool bus_permissions_has_any(const struct authority_subject *who)
 {
     for (uint32_t i = 0; i < who->roles_n; i++) {
         const struct role_row *row = who->roles[i].row;

@@ -27,14 +27,14 @@ struct bus_permissions {
     bool all; /* has `run` on everything; the other fields are then empty */
     struct bus_permission publish, subscribe;
     /* Names of the streams that the principal may see and read, or a single * for all. */
-    struct bus_subjects seen, read;
+    struct bus_subjects visible_streams, readable_streams;
 };
 
 /* `named` lists the topics and streams that the client intends to use. The result is allocated in `mem`. */
-void bus_permissions_find(struct bus_permissions *ret, const struct authority_subject *who,
-                          const struct access_object *named, uint32_t named_n, struct arena *mem);
+void bus_permissions_build(struct bus_permissions *ret, const struct authority_subject *who,
+                           const struct access_object *named, uint32_t named_n, struct arena *mem);
 
 /* Returns whether any rule of the principal's roles grants a permission on a topic or stream. */
-bool bus_permissions_any(const struct authority_subject *who);
+bool bus_permissions_has_any(const struct authority_subject *who);
 
 #endif

@@ -72,8 +72,8 @@ static struct access_object object_of(const struct list_filter *filter, const ui
 {
     struct bytes stack = owning_stack(filter, item);
 
-    return stack.len ? authority_one(OBJECT_KIND_STACK, stack)
-                     : authority_one(filter->kind, wire_load_bytes(item + filter->name_at));
+    return stack.len ? authority_object(OBJECT_KIND_STACK, stack)
+                     : authority_object(filter->kind, wire_load_bytes(item + filter->name_at));
 }
 
 /* Filters the list in place and returns the number of items removed. The decoder allocated the list in this module's
@@ -103,7 +103,7 @@ static uint32_t hide_specs(const struct authority_subject *who, struct services 
 
     for (uint32_t i = 0; i < all->services_n; i++) {
         if (!items[i].spec || authority_allows(who, ACCESS_RIGHT_READ,
-                                               authority_one(OBJECT_KIND_SERVICE, items[i].name),
+                                               authority_object(OBJECT_KIND_SERVICE, items[i].name),
                                                /* why= */ NULL))
             continue;
         items[i].spec = NULL;

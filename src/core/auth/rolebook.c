@@ -48,7 +48,7 @@ TREE_FUNCTIONS(rolebook_entries, rolebook_entry, by_key, compare_entries)
 
 /* ---- rows ---- */
 
-static uint32_t *count_of(struct rolebook *r, enum table_id table)
+static uint32_t *table_counter(struct rolebook *r, enum table_id table)
 {
     return table == TABLE_ID_ROLE    ? &r->roles_n
            : table == TABLE_ID_TOKEN ? &r->tokens_n
@@ -123,17 +123,17 @@ void rolebook_apply_row(struct rolebook *r, enum table_id table, struct bytes ke
     struct rolebook_entry *e = value.len ? entry_new(table, key, value) : NULL;
 
     if (table == TABLE_ID_ROLE && bytes_equal_str(key, ROLEBOOK_ANONYMOUS))
-        r->anonymous = value.len > 0;
+        r->has_anonymous = value.len > 0;
     if (old && e)
         e->rate_bucket = old->rate_bucket;
     if (old) {
         TREE_REMOVE(rolebook_entries, &r->entries, old);
         entry_free(old);
-        --*count_of(r, table);
+        --*table_counter(r, table);
     }
     if (e) {
         TREE_INSERT(rolebook_entries, &r->entries, e);
-        ++*count_of(r, table);
+        ++*table_counter(r, table);
     }
 }
 
@@ -201,14 +201,14 @@ const struct role_row *rolebook_find_builtin(struct bytes name)
     return rolebook_builtin(i);
 }
 
-static bool is_identity(struct bytes name, const char *prefix, enum object_kind kind,
-                        struct access_object *ret)
+static bool parse_identity(struct bytes name, const char *prefix, enum object_kind kind,
+                           struct access_object *ret)
 {
     struct bytes begin = bytes_str(prefix);
 
     if (name.len <= begin.len || !bytes_starts(name, begin))
         return false;
-    *ret = authority_one(kind, bytes_of(name.data + begin.len, name.len - begin.len));
+    *ret = authority_object(kind, bytes_of(name.data + begin.len, name.len - begin.len));
     return true;
 }
 
@@ -221,8 +221,8 @@ static bool find_role(const struct rolebook *r, struct bytes name, struct author
     const struct rolebook_entry *e = find_entry(r, TABLE_ID_ROLE, name);
 
     ret->row = e ? &e->role : NULL;
-    return is_identity(name, ROLEBOOK_APP, OBJECT_KIND_SERVICE, &ret->identity) ||
-           is_identity(name, ROLEBOOK_HOST, OBJECT_KIND_NODE, &ret->identity) || e;
+    return parse_identity(name, ROLEBOOK_APP, OBJECT_KIND_SERVICE, &ret->identity) ||
+           parse_identity(name, ROLEBOOK_HOST, OBJECT_KIND_NODE, &ret->identity) || e;
 }
 
 bool rolebook_has_role(const struct rolebook *r, struct bytes name)
@@ -251,8 +251,8 @@ static bool add_role(struct authority_subject *who, const struct authority_role 
     return true;
 }
 
-bool rolebook_subject(const struct rolebook *r, struct bytes name, const struct bytes *roles,
-                      uint32_t roles_n, struct authority_subject *ret)
+bool rolebook_make_subject(const struct rolebook *r, struct bytes name, const struct bytes *roles,
+                           uint32_t roles_n, struct authority_subject *ret)
 {
     struct authority_role role, included;
     bool fits = true;
@@ -292,7 +292,7 @@ enum bearer_problem rolebook_token_subject(struct rolebook *r, const struct key3
     if (!e)
         e = find_entry(r, TABLE_ID_APP_TOKEN, key);
     if (!e) {
-        rolebook_subject(r, (struct bytes){0}, /* roles= */ NULL, 0, ret);
+        rolebook_make_subject(r, (struct bytes){0}, /* roles= */ NULL, 0, ret);
         return BEARER_UNKNOWN;
     }
     enum bearer_problem problem = rolebook_token_state(&e->token, wall_us);
@@ -300,22 +300,23 @@ enum bearer_problem rolebook_token_subject(struct rolebook *r, const struct key3
     /* The token's issuer was removed across a partition, by a host that did not know the token. */
     if (!problem && e->token.login.len && !find_entry(r, TABLE_ID_LOGIN, e->token.login))
         problem = BEARER_REVOKED;
-    rolebook_subject(r, e->token.name, e->token.roles, problem ? 0 : e->token.roles_n, ret);
+    rolebook_make_subject(r, e->token.name, e->token.roles, problem ? 0 : e->token.roles_n, ret);
     ret->token = &e->token;
     ret->rate_bucket = &e->rate_bucket;
     return problem;
 }
 
-void rolebook_anonymous(struct rolebook *r, struct authority_subject *ret)
+void rolebook_anon_subject(struct rolebook *r, struct authority_subject *ret)
 {
     struct bytes name = bytes_str(ROLEBOOK_ANONYMOUS);
     struct rolebook_entry *e = find_entry(r, TABLE_ID_ROLE, name);
 
-    rolebook_subject(r, name, &name, 1, ret);
+    rolebook_make_subject(r, name, &name, 1, ret);
     ret->rate_bucket = e ? &e->rate_bucket : NULL;
 }
 
-bool rolebook_bridge(const struct rolebook *r, struct bytes bridge, struct authority_subject *ret)
+bool rolebook_bridge_subject(const struct rolebook *r, struct bytes bridge,
+                             struct authority_subject *ret)
 {
     static const struct role_row default_role =
         ROLE(ROLEBOOK_BRIDGE "*", write_all, "what is exported");
@@ -326,7 +327,7 @@ bool rolebook_bridge(const struct rolebook *r, struct bytes bridge, struct autho
     memcpy(name + at, bridge.data, bridge.len);
     const struct rolebook_entry *e = find_entry(r, TABLE_ID_ROLE, bytes_of(name, at + bridge.len));
 
-    rolebook_subject(r, e ? e->key : default_role.name, e ? &e->key : NULL, e != NULL, ret);
+    rolebook_make_subject(r, e ? e->key : default_role.name, e ? &e->key : NULL, e != NULL, ret);
     if (!e)
         add_role(ret, &(struct authority_role){.name = default_role.name, .row = &default_role});
     return e != NULL;

@@ -53,7 +53,7 @@ TREE_HEAD(rolebook_entries, rolebook_entry);
 struct rolebook { /* zero-initialize before use */
     struct rolebook_entries entries;
     uint32_t roles_n, tokens_n, logins_n, app_tokens_n, stack_services_n;
-    bool anonymous; /* a role named "anonymous" exists */
+    bool has_anonymous; /* a role named "anonymous" exists */
 };
 
 void rolebook_deinit(struct rolebook *r);
@@ -89,16 +89,17 @@ enum bearer_problem rolebook_token_state(const struct token_row *token, kith_tim
 
 /* Builds a principal with this name and these roles. Returns false, and assigns no roles, if they and their included
  * roles exceed AUTHORITY_ROLES_MAX. Each limit is the largest among the roles. */
-bool rolebook_subject(const struct rolebook *r, struct bytes name, const struct bytes *roles,
-                      uint32_t roles_n, struct authority_subject *ret);
+bool rolebook_make_subject(const struct rolebook *r, struct bytes name, const struct bytes *roles,
+                           uint32_t roles_n, struct authority_subject *ret);
 /* Builds the principal for the token with this hash. Unless the result is BEARER_GOOD, the principal has no roles,
  * but has its name if the token is known. */
 enum bearer_problem rolebook_token_subject(struct rolebook *r, const struct key32 *hash,
                                            kith_time wall_us, struct authority_subject *ret);
 /* Builds the principal for a client without a token, from the role "anonymous". */
-void rolebook_anonymous(struct rolebook *r, struct authority_subject *ret);
+void rolebook_anon_subject(struct rolebook *r, struct authority_subject *ret);
 /* Builds the principal for the remote cluster named `bridge`. Returns false if it has no role row, and so gets the
  * default role. */
-bool rolebook_bridge(const struct rolebook *r, struct bytes bridge, struct authority_subject *ret);
+bool rolebook_bridge_subject(const struct rolebook *r, struct bytes bridge,
+                             struct authority_subject *ret);
 
 #endif

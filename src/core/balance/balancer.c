@@ -8,20 +8,20 @@ struct cheapest {
     uint32_t best, n;
 };
 
-struct best { /* among the endpoints considered so far */
+struct candidates { /* among the endpoints considered so far */
     struct cheapest active, ejected;
 };
 
-static void consider_endpoint(struct best *b, uint32_t i, const struct balancer_cost *o)
+static void consider_endpoint(struct candidates *b, uint32_t i, const struct balancer_cost *cost)
 {
-    if (o->cost == UINT64_MAX)
+    if (cost->cost == UINT64_MAX)
         return;
-    struct cheapest *which = o->ejected ? &b->ejected : &b->active;
-    bool better = o->cost < which->cost;
+    struct cheapest *which = cost->ejected ? &b->ejected : &b->active;
+    bool better = cost->cost < which->cost;
 
     /* Branchless, because the CPU cannot predict which endpoint is cheapest. */
     which->best = better ? i : which->best;
-    which->cost = better ? o->cost : which->cost;
+    which->cost = better ? cost->cost : which->cost;
     which->n++;
 }
 
@@ -31,7 +31,7 @@ static uint32_t random_index(struct rng *rng, uint32_t count)
     return (uint32_t)((rng_u64(rng) >> 32) * count >> 32);
 }
 
-static uint32_t select_best(const struct best *b)
+static uint32_t select_best(const struct candidates *b)
 {
     if (b->active.best == BALANCER_NONE)
         return b->ejected.best;
@@ -44,7 +44,7 @@ static uint32_t select_best(const struct best *b)
 
 uint32_t balancer_pick(uint32_t count, balancer_cost_fn get_cost, void *ctx, struct rng *rng)
 {
-    struct best b = {{UINT64_MAX, BALANCER_NONE, 0}, {UINT64_MAX, BALANCER_NONE, 0}};
+    struct candidates b = {{UINT64_MAX, BALANCER_NONE, 0}, {UINT64_MAX, BALANCER_NONE, 0}};
 
     if (count == 0)
         return BALANCER_NONE;
@@ -54,11 +54,11 @@ uint32_t balancer_pick(uint32_t count, balancer_cost_fn get_cost, void *ctx, str
 
         for (unsigned n = 0; n < BALANCER_ATTEMPTS && b.active.n < samples; n++) {
             uint32_t i = random_index(rng, count);
-            struct balancer_cost o = {.cost = UINT64_MAX};
+            struct balancer_cost cost = {.cost = UINT64_MAX};
 
             if (i != last)
-                o = get_cost(ctx, i);
-            consider_endpoint(&b, i, &o);
+                cost = get_cost(ctx, i);
+            consider_endpoint(&b, i, &cost);
             last = i;
         }
         if (b.active.n || b.ejected.n)
@@ -69,9 +69,9 @@ uint32_t balancer_pick(uint32_t count, balancer_cost_fn get_cost, void *ctx, str
 
     for (uint32_t n = 0; n < count; n++) {
         uint32_t i = from + n < count ? from + n : from + n - count;
-        struct balancer_cost o = get_cost(ctx, i);
+        struct balancer_cost cost = get_cost(ctx, i);
 
-        consider_endpoint(&b, i, &o);
+        consider_endpoint(&b, i, &cost);
     }
     return select_best(&b);
 }

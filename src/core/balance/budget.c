@@ -4,12 +4,12 @@
  * its timestamp. */
 #define BALANCE_SHIFT 32
 #define RETRY_COST    1000u
-#define FULL_BALANCE  (RETRY_COST * BUDGET_PER_S * BUDGET_SAVED_S)
+#define FULL_BALANCE  (RETRY_COST * BUDGET_PER_S * BUDGET_WINDOW_S)
 #define MS_PER_S      1000u
 
-static uint64_t pack_budget(uint32_t left, uint32_t now_ms)
+static uint64_t pack_budget(uint32_t balance, uint32_t now_ms)
 {
-    return ((uint64_t)left + 1) << BALANCE_SHIFT | now_ms;
+    return ((uint64_t)balance + 1) << BALANCE_SHIFT | now_ms;
 }
 
 static uint32_t current_balance(uint64_t budget, uint32_t now_ms)
@@ -20,28 +20,28 @@ static uint32_t current_balance(uint64_t budget, uint32_t now_ms)
         return FULL_BALANCE;
     if (elapsed_ms > INT32_MAX)
         elapsed_ms = 0; /* another thread read the clock slightly later */
-    if (elapsed_ms > BUDGET_SAVED_S * MS_PER_S)
+    if (elapsed_ms > BUDGET_WINDOW_S * MS_PER_S)
         return FULL_BALANCE;
-    uint32_t left = (uint32_t)(budget >> BALANCE_SHIFT) - 1 +
-                    elapsed_ms * (RETRY_COST * BUDGET_PER_S / MS_PER_S);
+    uint32_t balance = (uint32_t)(budget >> BALANCE_SHIFT) - 1 +
+                       elapsed_ms * (RETRY_COST * BUDGET_PER_S / MS_PER_S);
 
-    return left < FULL_BALANCE ? left : FULL_BALANCE;
+    return balance < FULL_BALANCE ? balance : FULL_BALANCE;
 }
 
-uint64_t budget_after_request(uint64_t budget, uint32_t now_ms)
+uint64_t budget_add_request(uint64_t budget, uint32_t now_ms)
 {
-    uint32_t left = current_balance(budget, now_ms) + RETRY_COST / BUDGET_RETRY_RATIO;
+    uint32_t balance = current_balance(budget, now_ms) + RETRY_COST / BUDGET_RETRY_RATIO;
 
-    return pack_budget(left < FULL_BALANCE ? left : FULL_BALANCE, now_ms);
+    return pack_budget(balance < FULL_BALANCE ? balance : FULL_BALANCE, now_ms);
 }
 
 bool budget_take(uint64_t *budget, uint32_t now_ms)
 {
-    uint32_t left = current_balance(*budget, now_ms);
+    uint32_t balance = current_balance(*budget, now_ms);
 
-    if (left < RETRY_COST)
+    if (balance < RETRY_COST)
         return false;
-    *budget = pack_budget(left - RETRY_COST, now_ms);
+    *budget = pack_budget(balance - RETRY_COST, now_ms);
     return true;
 }
 

@@ -13,12 +13,12 @@
 
 #define BUDGET_RETRY_RATIO 5 /* requests that earn one retry */
 #define BUDGET_PER_S       10
-#define BUDGET_SAVED_S     10
+#define BUDGET_WINDOW_S    10
 
 #define BACKOFF_FIRST_US   25000u
 #define BACKOFF_CEILING_US 1000000u
 
-uint64_t budget_after_request(uint64_t budget, uint32_t now_ms);
+uint64_t budget_add_request(uint64_t budget, uint32_t now_ms);
 /* Spends one retry. Returns false, leaving *budget unchanged, if the budget is exhausted. */
 bool budget_take(uint64_t *budget, uint32_t now_ms);
 

@@ -22,7 +22,7 @@ struct ledger_entry {
     _Atomic uint64_t endpoint; /* 0 if the entry is free */
     _Atomic uint64_t ewma, breaker;
     _Atomic uint32_t in_flight;
-    _Atomic uint32_t used_ms;
+    _Atomic uint32_t last_used_ms;
 };
 
 struct ledger { /* zero-initialize before use */
@@ -36,10 +36,11 @@ struct ledger_view {
 };
 
 /* Record the start of a request, and its completion with its latency and outcome. */
-void ledger_begin(struct ledger *l, uint64_t endpoint, uint32_t now_ms);
-void ledger_end(struct ledger *l, uint64_t endpoint, uint32_t now_ms, uint32_t took_us, bool good);
+void ledger_begin_request(struct ledger *l, uint64_t endpoint, uint32_t now_ms);
+void ledger_end_request(struct ledger *l, uint64_t endpoint, uint32_t now_ms, uint32_t took_us,
+                        bool good);
 /* Records that the caller abandoned a request. The endpoint's latency and breaker are unaffected. */
-void ledger_cancel(struct ledger *l, uint64_t endpoint);
+void ledger_cancel_request(struct ledger *l, uint64_t endpoint);
 
 /* ledger_count_request() credits a first attempt to the service's retry budget. ledger_take_retry() spends one
  * retry, or returns false. `service` is any number that identifies the service. */

@@ -40,7 +40,7 @@ struct control *control_new(const struct members *members)
     c->context.mesh = mesh_addresses_new();
     c->context.network = &c->network;
     c->context.audit = audit_new(members);
-    c->context.deadline_us = c->context.keys_us = KITH_NEVER;
+    c->context.deadline_us = c->context.kv_deadline_us = KITH_NEVER;
     return c;
 }
 
@@ -94,7 +94,7 @@ static void detect_partition_heal(struct control *c, const struct turn *t, const
 {
     if (row->table == TABLE_ID_SERVICE && !ulid_is_zero(&row->origin) &&
         !node_is_alive(&c->context.catalog, &row->origin))
-        vacancy_joined(&c->place, t);
+        vacancy_on_member_joined(&c->place, t);
 }
 
 /* Applies the current version of a row, whichever host wrote it. */
@@ -107,10 +107,10 @@ static void apply_row(struct control *c, struct turn *t, const struct row *row)
         detect_partition_heal(c, t, row);
     }
     if (row->table == TABLE_ID_VOTERS)
-        acceptor_row(&c->store, t);
+        acceptor_on_row(&c->store, t);
     context_on_row(&c->context, t, row);
     if (row->table == TABLE_ID_INSTANCE)
-        adopt_disown(&c->locals, &c->context, t, row);
+        adopt_delete_stale_row(&c->locals, &c->context, t, row);
 }
 
 static void load_rows(struct control *c, struct turn *t)
@@ -143,7 +143,7 @@ static void load_rows(struct control *c, struct turn *t)
 static void update_mesh(struct control *c, struct turn *t)
 {
     ingress_tick(&c->ingress, &c->endpoints, &c->context, t, c->mesh.status.ingress);
-    https_listen(&c->https, &c->context, t, c->endpoints.lookups.ingress);
+    https_set_listening(&c->https, &c->context, t, c->endpoints.lookups.ingress);
     mesh_use_update(&c->endpoints, &c->context, &c->locals, t->now_us);
     mesh_trust_tick(&c->mesh_trust, &c->context, t, c->endpoints.lookups.mesh_used,
                     mesh_report_state(&c->mesh));
@@ -158,50 +158,50 @@ void control_note_previous_run(struct control *c, const struct ulid *self)
 
 void control_start(struct control *c, struct turn *t, const struct event_start *start)
 {
-    struct context *x = &c->context;
-    x->self = start->node;
-    x->catalog.self = start->node;
-    x->catalog.voters.first_start = t->first_start;
-    hostaddr_start(&x->host, start);
-    x->cluster_name = bytes_of(mem_copy(start->cluster_name.data, start->cluster_name.len),
-                               start->cluster_name.len);
-    x->capacity = start->capacity;
-    x->allocatable = tally_allocatable(&start->capacity, &start->claims);
-    x->started_us = t->now_us;
-    x->started_ms = t->wall_us / KITH_MS;
-    place_start(&c->place, x->catalog.members, t);
+    struct context *ctx = &c->context;
+    ctx->self = start->node;
+    ctx->catalog.self = start->node;
+    ctx->catalog.voters.first_start = t->first_start;
+    hostaddr_init(&ctx->host, start);
+    ctx->cluster_name = bytes_of(mem_copy(start->cluster_name.data, start->cluster_name.len),
+                                 start->cluster_name.len);
+    ctx->capacity = start->capacity;
+    ctx->allocatable = tally_allocatable(&start->capacity, &start->claims);
+    ctx->started_us = t->now_us;
+    ctx->started_ms = t->wall_us / KITH_MS;
+    place_start(&c->place, ctx->catalog.members, t);
     ports_init(&c->locals.ports, start->port_low, start->port_high);
-    c->endpoints.lookups.changes.on = start->lookups;
-    c->store.keyfeed.on = start->keys;
+    c->endpoints.lookups.changes.enabled = start->lookups;
+    c->store.keyfeed.enabled = start->keys;
     c->metrics.enabled = start->history;
-    c->endpoints.run.scripts = start->check_scripts;
-    c->endpoints.run.other_hosts = start->check_other_hosts;
-    mesh_addresses_start(x->mesh, start);
+    c->endpoints.run.allow_scripts = start->check_scripts;
+    c->endpoints.run.allow_other_hosts = start->check_other_hosts;
+    mesh_addresses_load(ctx->mesh, start);
     mesh_trust_start(&c->mesh_trust, start);
-    sealing_start(&c->sealing, x, t, start);
+    sealing_start(&c->sealing, ctx, t, start);
     bridges_start(&c->bridges, start);
     authorizer_start(c, t);
-    audit_start(x->audit, t, start);
-    app_token_start(x, start);
-    context_update_token_scope(x, t);
+    audit_start(ctx->audit, t, start);
+    app_token_init_key(ctx, start);
+    context_update_token_scope(ctx, t);
     load_rows(c, t);
-    ingress_start(&c->ingress, x, start->ingress);
-    network_start(&c->network, x, t, start);
-    exporting_start(&c->exporting, x, t, start->version);
-    storage_load(x, t);
-    registrar_move(&c->endpoints, x, t);
-    lookups_begin(&c->endpoints, x, t, t->now_us);
-    c->store.voting.away_us = start->vote_away_us;
+    ingress_start(&c->ingress, ctx, start->ingress);
+    network_start(&c->network, ctx, t, start);
+    exporting_start(&c->exporting, ctx, t, start->version);
+    storage_load(ctx, t);
+    registrar_update_addresses(&c->endpoints, ctx, t);
+    lookups_schedule_full(&c->endpoints, ctx, t, t->now_us);
+    c->store.voting.down_limit_us = start->vote_away_us;
     acceptor_start(&c->store, t, start);
-    sessions_start(&c->store, x, t);
+    sessions_start(&c->store, ctx, t);
     control_keys_start(&c->store, t);
-    adopt_instances(&c->locals, x, t, start);
-    backup_runs_start(&c->storage.backups, &c->locals, x, t);
-    watch_take_over(&c->watch, x, t, &x->self);
+    adopt_instances(&c->locals, ctx, t, start);
+    backup_runs_start(&c->storage.backups, &c->locals, ctx, t);
+    watch_take_over(&c->watch, ctx, t, &ctx->self);
     /* Update the mesh before lookups are published, so that an HAProxy that kept running gets its endpoints
      * immediately. */
     update_mesh(c, t);
-    x->dirty = true;
+    ctx->dirty = true;
 }
 
 bool control_receive(struct control *c, struct turn *t, const struct incoming *in)
@@ -209,26 +209,26 @@ bool control_receive(struct control *c, struct turn *t, const struct incoming *i
     return request_receive(c, t, in) || access_receive(&c->context, t, in);
 }
 
-void control_confirm(struct control *c, struct turn *t, const struct incoming *in,
-                     const struct ack *ack, enum wire_kind kind, struct bytes payload)
+void control_respond_after_ack(struct control *c, struct turn *t, const struct incoming *in,
+                               const struct ack *ack, enum wire_kind kind, struct bytes payload)
 {
     struct confirm_rows rows = {0};
 
     if (ack->kind != ACK_KIND_HERE)
-        confirm_unpushed(&rows, t);
+        confirm_add_local_writes(&rows, t);
     confirm_respond(&c->context, t, in, ack, &rows, kind, payload);
     confirm_rows_deinit(&rows);
 }
 
 static void propagate_member_change(struct control *c, struct turn *t, const struct ulid *id)
 {
-    catalog_member_changed(&c->context.catalog, t->state, id, t->now_us);
+    catalog_on_member_changed(&c->context.catalog, t->state, id, t->now_us);
     registrations_touch_node(&c->endpoints, &c->context, id);
-    control_keys_member(&c->store, t, id);
-    forwarding_member(&c->store, &c->context, t, id);
-    lookup_changes_member(&c->endpoints.lookups.changes, id);
-    balance_member_changed(&c->balance);
-    network_touch(&c->network, &c->context);
+    control_keys_on_member(&c->store, t, id);
+    forwarding_on_member(&c->store, &c->context, t, id);
+    lookup_changes_add_member(&c->endpoints.lookups.changes, id);
+    balance_on_member(&c->balance);
+    network_mark_dirty(&c->network, &c->context);
     c->context.dirty = true;
 }
 
@@ -254,45 +254,45 @@ static void apply_member_row(struct control *c, struct turn *t, const struct row
     const struct member *m = members_get(c->context.catalog.members, &id);
 
     if (m && m->state == MEMBER_STATE_ALIVE && before->state != MEMBER_STATE_ALIVE)
-        vacancy_joined(&c->place, t);
+        vacancy_on_member_joined(&c->place, t);
     if (m && m->state == MEMBER_STATE_ALIVE && is_new_daemon_after_loss(&c->context, m, before)) {
         catalog_set_unconfirmed(&c->context.catalog, t->state, &id, /* on= */ true);
-        lost_returned(&c->place.lost, &id, t->now_us);
+        lost_on_host_returned(&c->place.lost, &id, t->now_us);
     }
     if (m && m->state != MEMBER_STATE_ALIVE && before->state == MEMBER_STATE_ALIVE)
         watch_take_over(&c->watch, &c->context, t, &id);
-    lost_member(&c->place.lost, c->context.catalog.members, &id, t->now_us);
+    lost_on_member_changed(&c->place.lost, c->context.catalog.members, &id, t->now_us);
     c->endpoints.orphan_probe_us = t->now_us;
     propagate_member_change(c, t, &id);
 }
 
-kith_time control_watch_lost(struct control *c, struct turn *t)
+kith_time control_watch_lost_hosts(struct control *c, struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
     struct ulid id;
 
-    while (lost_watch(&c->place.lost, t, c->context.catalog.members, &at_us, &id))
+    while (lost_poll_changes(&c->place.lost, t, c->context.catalog.members, &at_us, &id))
         propagate_member_change(c, t, &id);
     while (lost_pop_returned(&c->place.lost, t->now_us, &at_us, &id)) {
         catalog_set_unconfirmed(&c->context.catalog, t->state, &id, /* on= */ false);
         propagate_member_change(c, t, &id);
     }
-    orphaned_settle(&c->endpoints, &c->context, &c->place.lost, t, &at_us);
+    orphaned_reconcile(&c->endpoints, &c->context, &c->place.lost, t, &at_us);
     return at_us;
 }
 
 static void apply_alert_row(struct control *c, struct turn *t, const struct row *row)
 {
-    alerts_row(&c->alerts, t, row);
-    healing_row(c, t, row);
+    alerts_on_row(&c->alerts, t, row);
+    healing_on_row(c, t, row);
 }
 
-void control_changed(struct control *c, struct turn *t, const struct row *row,
-                     const struct member *before)
+void control_on_row(struct control *c, struct turn *t, const struct row *row,
+                    const struct member *before)
 {
-    if (mesh_trust_row(&c->mesh_trust, row))
+    if (mesh_trust_on_row(&c->mesh_trust, row))
         c->context.mesh_check_due = c->context.dirty = true;
-    sealing_row_changed(&c->sealing, &c->context, t, row);
+    sealing_on_row(&c->sealing, &c->context, t, row);
     storage_on_row(&c->storage, &c->context, t, row);
     if (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC)
         c->endpoints.failover.loaded = false;
@@ -301,26 +301,26 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
     if (before)
         apply_member_row(c, t, row, before);
     else if (rolebook_has_table(row->table))
-        authorizer_row(c, t, row);
+        authorizer_on_row(c, t, row);
     else if (row->table == TABLE_ID_BUS_HOLDER)
-        bus_holders_row(&c->authorizer.bus, &c->context, t, row);
+        bus_holders_on_row(&c->authorizer.bus, &c->context, t, row);
     else if (row->table == TABLE_ID_AUDIT || row->table == TABLE_ID_AUDIT_HEAD)
-        audit_row(c->context.audit, t, row);
+        audit_on_row(c->context.audit, t, row);
     else if (row->table == TABLE_ID_REGISTRATION)
         /* Never triggers a placement or start. */
         registrations_on_row(&c->endpoints, &c->context, t, row);
     else if (row->table == TABLE_ID_MAINTENANCE)
         maintenance_on_row(&c->endpoints, &c->context, row);
     else if (row->table == TABLE_ID_KEY || row->table == TABLE_ID_LOCK)
-        control_keys_row(&c->store, &c->context, t, row);
+        control_keys_on_row(&c->store, &c->context, t, row);
     else if (row->table == TABLE_ID_SESSION)
-        sessions_row(&c->store, &c->context, t, row);
+        sessions_on_row(&c->store, &c->context, t, row);
     else if (row->table == TABLE_ID_REMOTE || row->table == TABLE_ID_BRIDGE)
         remotes_on_row(&c->endpoints.lookups.changes, row);
     else if (row->table == TABLE_ID_TRIAL)
         mesh_canaries_on_row(&c->endpoints.lookups.changes, &c->context, t, row);
     else if (row->table == TABLE_ID_FLAG)
-        flag_rollouts_row(&c->flag_reports, &c->endpoints.lookups.changes, &c->context, t, row);
+        flag_rollouts_on_row(&c->flag_reports, &c->endpoints.lookups.changes, &c->context, t, row);
     else if (row->table == TABLE_ID_COMMAND_EVENT)
         watch_on_event_row(&c->watch, &c->context, t, row);
     else if (row->table == TABLE_ID_BATCH || row->table == TABLE_ID_DECISION)
@@ -329,108 +329,109 @@ void control_changed(struct control *c, struct turn *t, const struct row *row,
         apply_alert_row(c, t, row);
     else if (table_feeds(row->table, FEEDS_CATALOG))
         apply_row(c, t, row);
-    network_row_changed(&c->network, &c->context, row);
-    https_row(&c->https, &c->context, t, row);
+    network_on_row(&c->network, &c->context, row);
+    https_on_row(&c->https, &c->context, t, row);
     exporting_on_row(&c->exporting, row);
 }
 
-void control_claimed(struct control *c, struct turn *t, const struct event_claimed *e)
+void control_on_ports_reserved(struct control *c, struct turn *t, const struct event_claimed *e)
 {
-    struct local *i = local_find(&c->locals, &e->instance);
+    struct local *inst = local_find(&c->locals, &e->instance);
 
     /* The instance is about to start, and HAProxy should be up as soon as it is. */
     mesh_use_update(&c->endpoints, &c->context, &c->locals, t->now_us);
-    if (i && !rebind_claimed(&c->context, t, i, e))
-        lifecycle_claimed(&c->locals, &c->context, t, i, e);
+    if (inst && !rebind_on_ports_checked(&c->context, t, inst, e))
+        lifecycle_on_ports_checked(&c->locals, &c->context, t, inst, e);
     c->context.dirty = true;
 }
 
-void control_started(struct control *c, struct turn *t, const struct event_started *e)
+void control_on_started(struct control *c, struct turn *t, const struct event_started *e)
 {
-    struct local *i = local_find(&c->locals, &e->instance);
+    struct local *inst = local_find(&c->locals, &e->instance);
 
-    if (i)
-        lifecycle_started(&c->locals, &c->context, t, i, e);
+    if (inst)
+        lifecycle_on_started(&c->locals, &c->context, t, inst, e);
     c->context.dirty = true;
 }
 
-void control_exited(struct control *c, struct turn *t, const struct event_exited *e)
+void control_on_exited(struct control *c, struct turn *t, const struct event_exited *e)
 {
-    struct local *i = local_find(&c->locals, &e->instance);
+    struct local *inst = local_find(&c->locals, &e->instance);
 
-    if (i && i->phase != PHASE_IDLE && i->phase != PHASE_CLAIMING)
-        lifecycle_exited(&c->locals, &c->context, t, i, e);
+    if (inst && inst->phase != PHASE_IDLE && inst->phase != PHASE_CLAIMING)
+        lifecycle_on_exited(&c->locals, &c->context, t, inst, e);
     else
         lifecycle_clean(t, &e->instance); /* an orphan; see adopt.h */
     c->context.dirty = true;
 }
 
-void control_checked(struct control *c, struct turn *t, const struct event_checked *e)
+void control_on_check_result(struct control *c, struct turn *t, const struct event_checked *e)
 {
-    struct local *i = local_find(&c->locals, &e->instance);
+    struct local *inst = local_find(&c->locals, &e->instance);
 
-    struct context *x = &c->context;
+    struct context *ctx = &c->context;
     struct ulid changed_node;
 
     if (bridges_on_check_result(&c->bridges, e) ||
-        reachability_checked(&c->healing.reachability, &c->locals, x, t, e)) {
-        x->dirty = true;
+        reachability_on_check_result(&c->healing.reachability, &c->locals, ctx, t, e)) {
+        ctx->dirty = true;
         return;
     }
-    if (lost_checked(&c->place.lost, e, &changed_node)) {
-        x->dirty = true;
+    if (lost_on_probe_result(&c->place.lost, e, &changed_node)) {
+        ctx->dirty = true;
         if (!ulid_is_zero(&changed_node)) {
-            c->place.at_us = t->now_us;
+            c->place.recheck_us = t->now_us;
             registrations_touch_node(&c->endpoints, &c->context, &changed_node);
-            network_touch(&c->network, x);
+            network_mark_dirty(&c->network, ctx);
         }
         return;
     }
     struct event_checked redacted = *e;
 
-    if (i) {
-        redacted.text = checking_redact(i, e, &t->out->mem);
-        listening_result(&c->locals, x, t, i, e);
+    if (inst) {
+        redacted.text = checking_redact(inst, e, &t->out->mem);
+        listening_on_check_result(&c->locals, ctx, t, inst, e);
     }
-    if (!i) {
-        x->dirty = true;
-        if (checkrun_on_result(&c->endpoints, x, t, e))
+    if (!inst) {
+        ctx->dirty = true;
+        if (checkrun_on_result(&c->endpoints, ctx, t, e))
             return;
-    } else if (draining_counted(x, t, i, e) || checking_result(x, t, i, &redacted)) {
-        x->dirty = true;
+    } else if (draining_on_request_count(ctx, t, inst, e) ||
+               checking_on_result(ctx, t, inst, &redacted)) {
+        ctx->dirty = true;
     } else { /* the common case: the result changes no decision */
-        i->at_us = kith_time_min(i->at_us, lifecycle_deadline(i));
-        c->locals.at_us = kith_time_min(c->locals.at_us, i->at_us);
-        x->deadline_us = kith_time_min(x->deadline_us, c->locals.at_us);
+        inst->deadline_us = kith_time_min(inst->deadline_us, lifecycle_deadline(inst));
+        c->locals.deadline_us = kith_time_min(c->locals.deadline_us, inst->deadline_us);
+        ctx->deadline_us = kith_time_min(ctx->deadline_us, c->locals.deadline_us);
     }
     if (c->check_waiters.count > 0)
-        x->dirty = true;
-    check_now_checked(&c->locals, &c->check_waiters, t, &redacted);
+        ctx->dirty = true;
+    check_now_on_result(&c->locals, &c->check_waiters, t, &redacted);
 }
 
-void control_sized(struct control *c, struct turn *t, const struct event_sized *e)
+void control_on_disk_usage(struct control *c, struct turn *t, const struct event_sized *e)
 {
-    struct local *i = local_find(&c->locals, &e->instance);
+    struct local *inst = local_find(&c->locals, &e->instance);
 
-    if (i)
-        disk_limit_sized(&c->context, t, i, e->bytes);
+    if (inst)
+        disk_limit_on_measured(&c->context, t, inst, e->bytes);
     /* A data directory that is a volume has the id of the first instance that ran on it. */
     volume_home_on_size(&c->storage.tasks, &c->context, t, e);
     c->context.dirty = true;
 }
 
-void control_zone_read(struct control *c, struct turn *t, const struct event_zone_read *e)
+void control_on_timezone(struct control *c, struct turn *t, const struct event_zone_read *e)
 {
-    zones_read(&c->context.zones, t, e);
-    c->place.runs_us = t->now_us;
+    zones_on_read(&c->context.zones, t, e);
+    c->place.job_check_us = t->now_us;
     c->context.dirty = true;
 }
 
-void control_measure(struct control *c, struct turn *t, const struct event_measure *e)
+void control_on_measurements(struct control *c, struct turn *t, const struct event_measure *e)
 {
     metrics_report_add_usage(c, e);
     /* `figures` are the measured metrics. */
-    facts_begin(&c->alerts.facts, e->figures, e->figures_n, t->now_us);
+    facts_replace(&c->alerts.facts, e->figures, e->figures_n, t->now_us);
     control_metrics_measure(&c->metrics, &c->mesh, &c->context, &c->locals, &c->alerts, &c->scaling,
                             t);
 }
@@ -438,24 +439,24 @@ void control_measure(struct control *c, struct turn *t, const struct event_measu
 /* Moves decisions away from hosts whose disk writes have stalled. */
 static void check_stalled_disks(struct control *c, struct turn *t)
 {
-    struct catalog *all = &c->context.catalog;
+    struct catalog *catalog = &c->context.catalog;
     struct ulid id;
 
-    while (stalled_nodes_update(&all->stalled, all->members, t->loads, t->now_us, &id)) {
-        catalog_reset_coordinators(all);
-        control_keys_member(&c->store, t, &id);
+    while (stalled_nodes_update(&catalog->stalled, catalog->members, t->loads, t->now_us, &id)) {
+        catalog_reset_coordinators(catalog);
+        control_keys_on_member(&c->store, t, &id);
         c->context.dirty = true;
     }
 }
 
-void control_sample(struct control *c, struct turn *t)
+void control_on_sample(struct control *c, struct turn *t)
 {
     c->alerts.facts.network_down = c->network.problem.len > 0;
     c->alerts.facts.ports_taken = c->network.status.taken_n;
     alerts_tick(&c->alerts, &c->context, t);
     update_mesh(c, t);
     mesh_canaries_tick(&c->context, t, &c->mesh.status);
-    version_check_mesh_report(&c->place, &c->context, t, &c->mesh.status);
+    version_check_on_mesh_status(&c->place, &c->context, t, &c->mesh.status);
     flag_reports_flush(&c->flag_reports, &c->context, t);
     flag_rollouts_tick(&c->context, t);
     check_stalled_disks(c, t);
@@ -471,27 +472,27 @@ void control_sample(struct control *c, struct turn *t)
         metrics_report_push(c, t);
 }
 
-void control_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
+void control_on_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
 {
     if (backup_request_complete(&c->reads, &c->context, t, e))
         return;
-    arrivals_moved(&c->arrivals, &c->locals, &c->context, t, e);
+    arrivals_on_pass_done(&c->arrivals, &c->locals, &c->context, t, e);
     preflight_on_result(&c->locals, &c->context, t, e);
     storage_on_result(&c->storage, &c->context, t, e);
     c->context.dirty = true;
 }
 
-void control_lookup_failed(struct control *c, const struct turn *t)
+void control_on_lookup_failure(struct control *c, const struct turn *t)
 {
-    lookups_begin(&c->endpoints, &c->context, t, t->now_us + LOOKUPS_RETRY);
+    lookups_schedule_full(&c->endpoints, &c->context, t, t->now_us + LOOKUPS_RETRY);
 }
 
-void control_surge(struct control *c, kith_time until_us)
+void control_on_report_surge(struct control *c, kith_time until_us)
 {
     c->place.surge_until_us = until_us;
 }
 
-void control_caught_up(struct control *c)
+void control_on_caught_up(struct control *c)
 {
     if (!c->context.caught_up)
         c->context.caught_up = c->context.dirty = true;
@@ -516,17 +517,17 @@ void control_leave(struct control *c, struct turn *t)
     c->context.dirty = true;
 }
 
-bool control_idle(const struct control *c)
+bool control_is_idle(const struct control *c)
 {
     struct service *s;
 
-    if (!host_idle(&c->locals) || c->store.voting.resigning || c->storage.sends_final)
+    if (!host_is_idle(&c->locals) || c->store.voting.resigning || c->storage.delays_shutdown)
         return false;
     if (!c->context.halting)
         return true;
     SERVICES_FOREACH(s, &c->context.catalog)
     {
-        if (service_running(&c->context.catalog, s))
+        if (service_count_running(&c->context.catalog, s))
             return false;
     }
     return true;
@@ -537,7 +538,7 @@ kith_time control_grace_end(const struct control *c)
     return host_grace_end(&c->locals);
 }
 
-bool control_halted(const struct control *c)
+bool control_is_halting(const struct control *c)
 {
     return c->context.halting;
 }

@@ -77,6 +77,6 @@ struct control {
 void control_check_demand(struct control *c, struct turn *t);
 /* Monitors hosts whose daemon is down. Their instances stay in use as long as they respond. Returns the next
  * deadline. */
-kith_time control_watch_lost(struct control *c, struct turn *t);
+kith_time control_watch_lost_hosts(struct control *c, struct turn *t);
 
 #endif

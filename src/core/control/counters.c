@@ -13,77 +13,79 @@ static void add_counter(struct info *info, struct counter *counters, const char 
 
 static int64_t count_local_instances(const struct control *c)
 {
-    struct local *i;
+    struct local *inst;
     int64_t n = 0;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(&c->locals))
-    n += i->phase != PHASE_IDLE;
+    TREE_FOREACH_FROM(inst, local_tree, locals_first(&c->locals))
+    n += inst->phase != PHASE_IDLE;
     return n;
 }
 
-static void add_storage_counters(struct info *info, struct counter *all, const struct catalog *c,
-                                 const struct turn *t, struct arena *mem)
+static void add_storage_counters(struct info *info, struct counter *counters,
+                                 const struct catalog *c, const struct turn *t, struct arena *mem)
 {
-    int64_t copied = 0, degraded = 0, unavailable = 0, failed = 0, overdue = 0;
+    int64_t replicated = 0, degraded = 0, unavailable = 0, failed = 0, overdue = 0;
     const struct volume_risk *volumes;
     const struct service *s;
 
-    for (uint32_t k = 0, n = data_risks_volumes(&volumes, c, t, mem); k < n; k++) {
-        copied += volumes[k].copied;
+    for (uint32_t k = 0, n = data_risks_list_volumes(&volumes, c, t, mem); k < n; k++) {
+        replicated += volumes[k].replicated;
         degraded += volumes[k].degraded;
         unavailable += volumes[k].unavailable;
     }
-    if (c->backed_up) {
+    if (c->backed_up_n) {
         SERVICES_FOREACH(s, c)
         {
             struct backup_risk risk = s->backed_up && service_exists(c, s)
-                                          ? data_risks_backup(c, t, s)
+                                          ? data_risks_assess_backup(c, t, s)
                                           : (struct backup_risk){0};
 
             failed += risk.failed > 0;
             overdue += risk.overdue;
         }
     }
-    add_counter(info, all, "volumes.replicated", copied);
-    add_counter(info, all, "volumes.degraded", degraded);
-    add_counter(info, all, "volumes.unavailable", unavailable);
-    add_counter(info, all, "backups.services", c->backed_up);
-    add_counter(info, all, "backups.failed", failed);
-    add_counter(info, all, "backups.overdue", overdue);
+    add_counter(info, counters, "volumes.replicated", replicated);
+    add_counter(info, counters, "volumes.degraded", degraded);
+    add_counter(info, counters, "volumes.unavailable", unavailable);
+    add_counter(info, counters, "backups.services", c->backed_up_n);
+    add_counter(info, counters, "backups.failed", failed);
+    add_counter(info, counters, "backups.overdue", overdue);
 }
 
-void control_counters(const struct control *c, const struct turn *t, struct info *ret,
-                      struct arena *mem)
+void control_add_counters(const struct control *c, const struct turn *t, struct info *ret,
+                          struct arena *mem)
 {
-    struct counter *all = arena_array(mem, ret->counters_n + COUNTERS_MAX, sizeof(*all));
+    struct counter *counters = arena_array(mem, ret->counters_n + COUNTERS_MAX, sizeof(*counters));
 
     for (uint32_t k = 0; k < ret->counters_n; k++)
-        all[k] = ret->counters[k];
-    ret->counters = all;
-    add_counter(ret, all, "services", c->context.catalog.known);
-    add_counter(ret, all, "instances_here", count_local_instances(c));
+        counters[k] = ret->counters[k];
+    ret->counters = counters;
+    add_counter(ret, counters, "services", c->context.catalog.known_n);
+    add_counter(ret, counters, "instances_here", count_local_instances(c));
     /* Dependencies that are excluded from the graph. */
-    add_counter(ret, all, "needs_held_out", (int64_t)graph_held_count(c->context.catalog.graph));
-    add_counter(ret, all, "logs_under_way", c->reads.count);
-    add_counter(ret, all, "registrations_here", c->endpoints.registrations.local_n);
-    add_counter(ret, all, "audit.waiting_bytes", (int64_t)c->context.audit->unflushed.len);
-    add_counter(ret, all, "keys.decisions", (int64_t)c->store.proposer.decisions);
-    add_counter(ret, all, "keys.refusals", (int64_t)c->store.proposer.refusals);
-    add_counter(ret, all, "keys.adoptions", (int64_t)c->store.proposer.adoptions);
+    add_counter(ret, counters, "needs_held_out",
+                (int64_t)graph_held_count(c->context.catalog.graph));
+    add_counter(ret, counters, "logs_under_way", c->reads.count);
+    add_counter(ret, counters, "registrations_here", c->endpoints.registrations.local_n);
+    add_counter(ret, counters, "audit.waiting_bytes", (int64_t)c->context.audit->unflushed.len);
+    add_counter(ret, counters, "keys.decisions", (int64_t)c->store.proposer.decisions);
+    add_counter(ret, counters, "keys.refusals", (int64_t)c->store.proposer.refusals);
+    add_counter(ret, counters, "keys.adoptions", (int64_t)c->store.proposer.adoptions);
     struct quorum votes = quorum_of(&c->context.catalog);
 
-    add_counter(ret, all, "keys.voters", votes.known);
-    add_counter(ret, all, "keys.voters_there", votes.waiting ? 0 : votes.alive);
-    add_storage_counters(ret, all, &c->context.catalog, t, mem);
+    add_counter(ret, counters, "keys.voters", votes.total);
+    add_counter(ret, counters, "keys.voters_there", votes.waiting ? 0 : votes.alive);
+    add_storage_counters(ret, counters, &c->context.catalog, t, mem);
     if (c->https.used) {
-        add_counter(ret, all, "https.certificates", c->https.totals.valid);
-        add_counter(ret, all, "https.failing", c->https.totals.failing);
-        add_counter(ret, all, "https.first_expiry_seconds", c->https.totals.first_expiry_ms / 1000);
+        add_counter(ret, counters, "https.certificates", c->https.totals.valid);
+        add_counter(ret, counters, "https.failing", c->https.totals.failing);
+        add_counter(ret, counters, "https.first_expiry_seconds",
+                    c->https.totals.first_expiry_ms / 1000);
     }
-    if (c->exporting.on)
-        add_counter(ret, all, "telemetry.sinks", c->exporting.status.exports_n);
+    if (c->exporting.enabled)
+        add_counter(ret, counters, "telemetry.sinks", c->exporting.status.exports_n);
 #define CONTROL_COUNT_SHOWN(field, name)                                                           \
-    add_counter(ret, all, name, (int64_t)c->context.counts.field);
+    add_counter(ret, counters, name, (int64_t)c->context.counts.field);
     CONTROL_COUNTS(CONTROL_COUNT_SHOWN)
 #undef CONTROL_COUNT_SHOWN
 #define CONTROL_COUNT_ONE(field, name) +1

@@ -4,36 +4,36 @@
 #include "core/control/federation/dispatch.h"
 #include "core/control/requests/audit_requests.h"
 
-void control_exec_output(struct control *c, struct turn *t, const struct event_exec_said *e)
+void control_on_exec_output(struct control *c, struct turn *t, const struct event_exec_said *e)
 {
     exec_relay_output(&c->reads, t, e);
 }
 
-void control_log_read(struct control *c, struct turn *t, const struct event_log_read *e)
+void control_on_log_read(struct control *c, struct turn *t, const struct event_log_read *e)
 {
-    if (!log_list_read(&c->log_lists, &c->context, e))
-        logs_read(&c->reads, &c->context, t, e);
+    if (!log_list_on_read(&c->log_lists, &c->context, e))
+        logs_on_read(&c->reads, &c->context, t, e);
 }
 
-void control_action_done(struct control *c, struct turn *t, const struct event *e)
+void control_on_action_done(struct control *c, struct turn *t, const struct event *e)
 {
     if (e->kind == EVENT_ACME)
         https_on_result(&c->https, &c->context, t, &e->acme);
     else if (e->kind == EVENT_TELEMETRY)
         exporting_on_status(&c->exporting, &e->telemetry);
     else if (e->kind == EVENT_REMEDIATED)
-        healing_remediated(c, t, &e->remediated);
+        healing_on_step_done(c, t, &e->remediated);
     else
         receivers_handle_result(&c->alerts.receivers, &c->alerts.rules, &c->context, t,
                                 &e->notified);
 }
 
-void control_history_read(struct control *c, struct turn *t, const struct event_history_read *e)
+void control_on_history_read(struct control *c, struct turn *t, const struct event_history_read *e)
 {
-    control_metrics_read(&c->reads, t, e);
+    control_metrics_on_read(&c->reads, t, e);
 }
 
-void control_audited(struct control *c, struct turn *t, const struct event_audited *e)
+void control_on_audit_result(struct control *c, struct turn *t, const struct event_audited *e)
 {
     audit_requests_complete(&c->reads, &c->context, t, e);
 }
@@ -43,31 +43,31 @@ void control_stop(struct control *c, struct turn *t)
     audit_stop(c->context.audit, t);
 }
 
-void control_backed_up(struct control *c, struct turn *t, const struct event_backed_up *e)
+void control_on_backup_done(struct control *c, struct turn *t, const struct event_backed_up *e)
 {
-    backup_done(&c->backups, t, e);
+    backup_on_done(&c->backups, t, e);
 }
 
 void control_check_demand(struct control *c, struct turn *t)
 {
     struct arena mem = {0};
 
-    if (!c->context.catalog.scaled)
+    if (!c->context.catalog.autoscaled_n)
         return;
     struct metric_value *metrics = arena_array(
         &mem, MESH_REPORT_SERVICES * MESH_REPORT_SERIES + APP_METRICS_MAX * APP_METRICS_SERIES,
         sizeof(*metrics));
-    struct facts now = {.measured = metrics};
+    struct facts facts = {.measured = metrics};
 
-    now.measured_n = mesh_report_recent(&c->mesh, t->now_us, metrics, &mem);
-    now.measured_n +=
-        app_metrics_collect(&c->metrics.apps, t->now_us, metrics + now.measured_n, &mem);
-    if (now.measured_n || c->mesh.status.services_n)
-        demand_report_spikes(&c->scaling.demand, &c->context, &now, &c->mesh.status, t);
+    facts.measured_n = mesh_report_sample_recent(&c->mesh, t->now_us, metrics, &mem);
+    facts.measured_n +=
+        app_metrics_collect(&c->metrics.apps, t->now_us, metrics + facts.measured_n, &mem);
+    if (facts.measured_n || c->mesh.status.services_n)
+        demand_report_spikes(&c->scaling.demand, &c->context, &facts, &c->mesh.status, t);
     arena_deinit(&mem);
 }
 
-void control_mesh(struct control *c, struct turn *t, struct bytes status)
+void control_on_mesh_status(struct control *c, struct turn *t, struct bytes status)
 {
     mesh_report_update(&c->mesh, status, t);
     c->alerts.facts.mesh_down = mesh_report_state(&c->mesh) == MESH_TRUST_FAILS;
@@ -77,19 +77,19 @@ void control_mesh(struct control *c, struct turn *t, struct bytes status)
     control_check_demand(c, t);
     if (mesh_addresses_on_status(c->context.mesh, &c->mesh.status))
         c->context.dirty = true; /* an instance may be waiting for its mesh addresses */
-    network_touch(&c->network, &c->context);
+    network_mark_dirty(&c->network, &c->context);
 }
 
-void control_network(struct control *c, struct turn *t, const struct event *e)
+void control_on_network_event(struct control *c, struct turn *t, const struct event *e)
 {
     if (e->kind == EVENT_LISTENERS) {
-        network_listeners(&c->network, &c->context, t, &e->listeners);
+        network_on_listeners(&c->network, &c->context, t, &e->listeners);
         return;
     }
-    network_applied(&c->network, &c->context, &e->network);
+    network_on_applied(&c->network, &c->context, &e->network);
 }
 
-void control_from_remote(struct control *c, struct turn *t, const struct event_frame *e)
+void control_on_bridge_frame(struct control *c, struct turn *t, const struct event_frame *e)
 {
     dispatch_bridge_frame(&c->bridges, &c->endpoints, &c->store, &c->context, t, e);
     c->context.dirty = true;
@@ -97,7 +97,7 @@ void control_from_remote(struct control *c, struct turn *t, const struct event_f
 
 uint32_t control_bridged_patterns(struct control *c, const struct bytes **ret, struct arena *mem)
 {
-    return c->bridges.links ? crossing_subscriptions(&c->bridges, ret, mem) : 0;
+    return c->bridges.links ? crossing_list_patterns(&c->bridges, ret, mem) : 0;
 }
 
 void control_forward_topics(struct control *c, struct turn *t, const struct topic_message *messages,
@@ -112,7 +112,7 @@ bool control_take_topic(struct control *c, const struct topic_message **ret,
     return crossing_inbox_pop(&c->bridges.inbox, ret, ret_cluster);
 }
 
-void control_link(struct control *c, const struct event_link *link)
+void control_on_link(struct control *c, const struct event_link *link)
 {
     bridges_on_link(&c->bridges, link);
     c->context.dirty = c->context.dirty || c->bridges.dirty;

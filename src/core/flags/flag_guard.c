@@ -63,7 +63,8 @@ static enum flag_verdict evaluate_errors(const struct flag_tally *arm,
     return verdict;
 }
 
-static enum flag_verdict compare_slow(const struct histogram *arm, const struct histogram *baseline)
+static enum flag_verdict compare_slow_rates(const struct histogram *arm,
+                                            const struct histogram *baseline)
 {
     struct sample slow = {0, arm->count}, others = {0, baseline->count};
 
@@ -80,7 +81,7 @@ static enum flag_verdict evaluate_latency(const struct histogram *arm,
                                           const struct histogram *baseline, struct buf *why)
 {
     static const uint32_t permilles[] = {500, 950};
-    enum flag_verdict verdict = compare_slow(arm, baseline);
+    enum flag_verdict verdict = compare_slow_rates(arm, baseline);
 
     for (unsigned i = 0; verdict != FLAG_VERDICT_FINE && i < 2; i++) {
         kith_time took_us = histogram_quantile(arm, permilles[i]);
@@ -97,8 +98,8 @@ static enum flag_verdict evaluate_latency(const struct histogram *arm,
     return FLAG_VERDICT_FINE;
 }
 
-enum flag_verdict flag_guard(const struct flag_tally *arm, const struct flag_tally *baseline,
-                             struct buf *why)
+enum flag_verdict flag_guard_compare(const struct flag_tally *arm,
+                                     const struct flag_tally *baseline, struct buf *why)
 {
     struct buf errors_why = {0}, latency_why = {0};
     enum flag_verdict errors = evaluate_errors(arm, baseline, &errors_why);

@@ -33,7 +33,7 @@ enum flag_verdict {
 
 /* Compares `arm`, the results for the value under test, with `baseline`. Unless the verdict is FLAG_VERDICT_FINE,
  * appends the measurements to *why. */
-enum flag_verdict flag_guard(const struct flag_tally *arm, const struct flag_tally *baseline,
-                             struct buf *why);
+enum flag_verdict flag_guard_compare(const struct flag_tally *arm,
+                                     const struct flag_tally *baseline, struct buf *why);
 
 #endif

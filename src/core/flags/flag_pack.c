@@ -14,7 +14,7 @@ bool flag_is_experiment(const struct flag_spec *spec)
     return spec->trial.values_n > 1;
 }
 
-uint32_t flag_arms(const struct flag_spec *spec)
+uint32_t flag_arm_count(const struct flag_spec *spec)
 {
     return spec->trial.values_n == 1 ? 2 : spec->trial.values_n;
 }
@@ -111,7 +111,7 @@ static void fill_rule(struct buf *out, uint64_t at, const struct flag_spec *spec
 static uint64_t fill_rollout(struct buf *out, const struct flag_spec *spec,
                              const struct flag_progress *progress)
 {
-    uint32_t arms = flag_arms(spec);
+    uint32_t arms = flag_arm_count(spec);
 
     if (progress->phase != FLAG_PHASE_RUNNING && progress->phase != FLAG_PHASE_COMPLETE)
         return 0;

@@ -13,7 +13,7 @@ struct flag_words flag_pack(const struct flag_spec *spec, const struct flag_prog
 
 bool flag_is_experiment(const struct flag_spec *spec);
 /* The number of arms, which are the values that the rollout or experiment compares; 0 if there is neither. */
-uint32_t flag_arms(const struct flag_spec *spec);
+uint32_t flag_arm_count(const struct flag_spec *spec);
 const struct flag_value *flag_arm_value(const struct flag_spec *spec, uint32_t arm);
 /* The fraction of users at this step, in parts per million. */
 uint32_t flag_step_ppm(const struct flag_spec *spec, uint32_t step);

@@ -50,7 +50,7 @@ void flag_tally_decay(struct flag_tally *t)
     }
 }
 
-struct flag_arm flag_tally_arm(const struct flag_tally *t)
+struct flag_arm flag_tally_to_arm(const struct flag_tally *t)
 {
     uint32_t n = HISTOGRAM_BUCKETS;
 

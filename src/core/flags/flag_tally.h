@@ -24,6 +24,6 @@ void flag_tally_add(struct flag_tally *t, const struct flag_arm *arm);
 /* Halves the request, error and latency counts. Scores are unchanged. */
 void flag_tally_decay(struct flag_tally *t);
 /* Converts the tally to its wire format. The result points into the tally. */
-struct flag_arm flag_tally_arm(const struct flag_tally *t);
+struct flag_arm flag_tally_to_arm(const struct flag_tally *t);
 
 #endif

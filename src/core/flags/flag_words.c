@@ -87,15 +87,15 @@ static bool choose_arm(struct flag_words w, uint64_t arms, const struct name *us
                        struct flag_choice *ret)
 {
     uint64_t salt = load_word(w, FLAG_AT_SALT);
-    bool inside = is_in_percentage(user, salt, load_word(w, FLAG_AT_PPM));
+    bool selected = is_in_percentage(user, salt, load_word(w, FLAG_AT_PPM));
 
     /* A separate hash, so that raising the percentage changes no user's arm. */
     if (ret->experiment) {
         ret->number = (uint32_t)(mix_hash(user->hash ^ ~salt) % arms);
-        return inside && user->len;
+        return selected && user->len;
     }
-    ret->number = inside;
-    return inside || user->len;
+    ret->number = selected;
+    return selected || user->len;
 }
 
 static bool select_value(struct flag_words w, uint64_t value, enum flag_reason reason,

@@ -39,14 +39,14 @@ struct gossip {
     struct member_events member_events;
     struct reaper reaper;
     struct tombstone_gc tombstone_gc;
-    struct request_done done; /* result of the latest frame's command */
-    bool entered;             /* enter_cluster() has run */
+    struct deferred_response done; /* result of the latest frame's command */
+    bool entered;                  /* enter_cluster() has run */
 };
 
 static bool is_suspected(void *arg, const struct ulid *id)
 {
     const struct gossip *g = arg;
-    return detect_suspects(g->detect, id);
+    return detect_is_suspected(g->detect, id);
 }
 
 struct gossip *gossip_new(struct members *members, struct sync *sync)
@@ -85,12 +85,12 @@ void gossip_free(struct gossip *g)
     coordinates_free(g->core.coordinates);
     clone_check_free(g->core.clone_check);
     buf_deinit(&g->core.seed_uri);
-    buf_deinit(&g->core.first_start.silent);
+    buf_deinit(&g->core.first_start.awaited_seeds);
     buf_deinit(&g->done.changed);
     mem_free(g);
 }
 
-const struct ring_keys *gossip_ring(const struct gossip *g)
+const struct ring_keys *gossip_ring_keys(const struct gossip *g)
 {
     return admit_ring_keys(g->admit);
 }
@@ -102,11 +102,11 @@ const struct first_start *gossip_first_start(const struct gossip *g)
 
 static void on_member_changed(struct gossip *g, struct turn *t, const struct ulid *id)
 {
-    detect_member(g->detect, t, id);
-    if (g->core.member)
-        overlay_member(g->overlay, t, id);
-    topics_members_changed(g->topics, t->now_us);
-    loadcast_members_changed(g->load);
+    detect_on_member(g->detect, t, id);
+    if (g->core.is_member)
+        overlay_on_member(g->overlay, t, id);
+    topics_on_members_changed(g->topics, t->now_us);
+    loadcast_on_members_changed(g->load);
 }
 
 /* Resubscribes to the members whose transport has changed. */
@@ -121,12 +121,12 @@ static void apply_transport_changes(struct gossip *g, struct turn *t)
  * large state takes seconds, so timers set during that event would already be late. */
 static void enter_cluster(struct gossip *g, struct turn *t)
 {
-    if (g->entered || !g->core.member)
+    if (g->entered || !g->core.is_member)
         return;
     g->entered = true;
     g->core.last_contact_us = t->now_us;
     self_join(g->self, t);
-    detect_enter(g->detect, t);
+    detect_on_join(g->detect, t);
     const struct member *m = members_first(g->core.members);
     for (; m; m = members_next(g->core.members, m))
         on_member_changed(g, t, &m->id);
@@ -140,8 +140,8 @@ static void check_for_clone(struct gossip *g, struct turn *t, const struct membe
     const struct member *now = members_get(g->core.members, &before->id);
     if (!before->row || !now->row || ulid_equal(&before->row->boot, &now->row->boot))
         return;
-    clone_check_row(g->core.clone_check, &before->id, before->incarnation, &before->row->boot);
-    if (!clone_check_row(g->core.clone_check, &now->id, now->incarnation, &now->row->boot))
+    clone_check_on_row(g->core.clone_check, &before->id, before->incarnation, &before->row->boot);
+    if (!clone_check_on_row(g->core.clone_check, &now->id, now->incarnation, &now->row->boot))
         return;
     struct ulid_text id = ulid_text(&now->id);
     refusal_log_write(&g->core.refusal_log, t, REFUSAL_CLONE, now->row->name,
@@ -167,7 +167,7 @@ void gossip_start(struct gossip *g, struct turn *t, const struct event_start *st
     g->core.boot = start->boot;
     g->core.wan = start->wan;
     g->core.insecure = start->insecure;
-    g->reaper.dead_us = start->horizon_us;
+    g->reaper.horizon_us = start->horizon_us;
     rejoin_start(&g->core, t, start);
     load_stored_rows(g, t);
     tombstone_gc_start(&g->tombstone_gc, &g->core, t, start->tombstones_us);
@@ -179,15 +179,15 @@ void gossip_start(struct gossip *g, struct turn *t, const struct event_start *st
 /* Checks for a local pause, and resets the flags that describe the source of this step's rows. */
 static void begin_step(struct gossip *g, struct turn *t)
 {
-    detect_wake(g->detect, t);
-    g->core.unicast = g->core.pushed = g->core.fresh = g->core.from_seed = false;
+    detect_check_pause(g->detect, t);
+    g->core.unicast = g->core.pushed = g->core.live_changes = g->core.from_seed = false;
 }
 
 bool gossip_identify(struct gossip *g, struct turn *t, const struct event_frame *frame,
                      const struct envelope *envelope, struct principal *ret)
 {
     const struct ulid *publisher =
-        frame->socket == SOCKET_SUB ? overlay_publisher(g->overlay, frame->from) : NULL;
+        frame->socket == SOCKET_SUB ? overlay_find_publisher(g->overlay, frame->from) : NULL;
     begin_step(g, t);
     if (!admit_identify(g->admit, t, frame, envelope, publisher, ret)) {
         if (ulid_equal(&envelope->boot, &g->core.boot))
@@ -214,9 +214,9 @@ void gossip_refuse_garbage(struct gossip *g, struct turn *t, const struct event_
 /* Handles the frames that only members may send. A hello and its responses are accepted from any sender, elsewhere. */
 static bool receive_from_member(struct gossip *g, struct turn *t, const struct incoming *in)
 {
-    if (in->who.kind != PRINCIPAL_KIND_NODE || !g->core.member)
+    if (in->who.kind != PRINCIPAL_KIND_NODE || !g->core.is_member)
         return false;
-    g->core.fresh = true;
+    g->core.live_changes = true;
     return self_receive(g->self, t, in) || detect_receive(g->detect, t, in) ||
            overlay_receive(g->overlay, t, in) || topics_receive(g->topics, t, in) ||
            loadcast_receive(g->load, t, in);
@@ -231,8 +231,8 @@ bool gossip_receive(struct gossip *g, struct turn *t, const struct incoming *in)
                                     .done = &g->done};
     buf_reset(&g->done.changed);
     bool handled = admit_receive(g->admit, t, in) || joiner_receive(g->joiner, t, in) ||
-                   receive_from_member(g, t, in) || gossip_request(&request, t, in) ||
-                   topics_request(g->topics, t, in) || rekey_receive(g->rekey, t, in);
+                   receive_from_member(g, t, in) || gossip_request_handle(&request, t, in) ||
+                   topics_on_request(g->topics, t, in) || rekey_receive(g->rekey, t, in);
     loadcast_drain_topics(g->load, t);
     enter_cluster(g, t);
     apply_transport_changes(g, t);
@@ -242,7 +242,7 @@ bool gossip_receive(struct gossip *g, struct turn *t, const struct incoming *in)
 void gossip_check_signatures(struct gossip *g, struct turn *t, const struct event_frame *frame,
                              const struct principal *who)
 {
-    forgery_evaluate(g->forgery, t, frame, &who->id);
+    forgery_process_refused(g->forgery, t, frame, &who->id);
 }
 
 bool gossip_pending_response(const struct gossip *g, struct ack *ret_ack, struct bytes *ret_changed)
@@ -252,13 +252,13 @@ bool gossip_pending_response(const struct gossip *g, struct ack *ret_ack, struct
     return ret_changed->len > 0;
 }
 
-void gossip_link(struct gossip *g, struct turn *t, const struct event_link *link)
+void gossip_on_link(struct gossip *g, struct turn *t, const struct event_link *link)
 {
     begin_step(g, t);
-    detect_link(g->detect, t, link);
-    overlay_link(g->overlay, t, link);
-    if (g->core.member && !g->core.leaving)
-        transports_link(g->core.transports, t, link);
+    detect_on_link(g->detect, t, link);
+    overlay_on_link(g->overlay, t, link);
+    if (g->core.is_member && !g->core.leaving)
+        transports_on_link(g->core.transports, t, link);
 }
 
 /* A dead member is back, and this peer learned so directly. Starts anti-entropy, because the two sides of a
@@ -276,11 +276,11 @@ static void record_convergence(struct gossip *g, struct turn *t, const struct ro
 {
     kith_time took_us = t->wall_us - hlc_wall_us(row->version.minor);
 
-    if (!g->core.fresh || table_rule(row->table) == RULE_OWN ||
+    if (!g->core.live_changes || table_rule(row->table) == RULE_OWN ||
         ulid_equal(&row->origin, &g->core.self))
         return;
     histogram_add(&g->core.convergence, took_us);
-    g->core.counts.convergence_late += took_us > CORE_LATE;
+    g->core.counts.convergence_late += took_us > CORE_SLOW_CONVERGENCE;
 }
 
 /* Whether a dead member is alive again with the same boot id, so that it never stopped. */
@@ -290,8 +290,8 @@ static bool is_verdict_refuted(const struct member *before, const struct member 
            now->row && ulid_equal(&before->row->boot, &now->row->boot);
 }
 
-void gossip_changed(struct gossip *g, struct turn *t, const struct row *row,
-                    const struct member *before)
+void gossip_on_row(struct gossip *g, struct turn *t, const struct row *row,
+                   const struct member *before)
 {
     if (row->table == TABLE_ID_ADMISSION)
         admit_apply_row(g->admit, t, row);
@@ -300,14 +300,14 @@ void gossip_changed(struct gossip *g, struct turn *t, const struct row *row,
     if (row->table == TABLE_ID_INTEREST)
         topics_apply_row(g->topics, row);
     if (row->table == TABLE_ID_VOTERS || before)
-        joiner_changed(g->joiner, t, before ? &before->id : NULL);
-    rekey_row_changed(g->rekey, t, row);
-    loadcast_row(g->load, row);
-    overlay_changed(g->overlay, t, row, before != NULL);
+        joiner_on_change(g->joiner, t, before ? &before->id : NULL);
+    rekey_on_row(g->rekey, t, row);
+    loadcast_on_row(g->load, row);
+    overlay_on_row(g->overlay, t, row, before != NULL);
     record_convergence(g, t, row);
     if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT) {
         if (bytes_equal(row->key, ulid_bytes(&g->core.self)))
-            self_changed(g->self, t, row);
+            self_on_row(g->self, t, row);
     }
     if (!before)
         return;
@@ -326,40 +326,40 @@ void gossip_broadcast(struct gossip *g, struct turn *t, struct bytes rows_payloa
     overlay_broadcast(g->overlay, t, rows_payload);
 }
 
-void gossip_surge(struct gossip *g, kith_time until_us)
+void gossip_begin_surge(struct gossip *g, kith_time until_us)
 {
     g->core.surge_until_us = until_us;
 }
 
 bool gossip_is_behind(const struct gossip *g)
 {
-    return broadcast_is_behind(overlay_broadcasts(g->overlay));
+    return broadcast_is_behind(overlay_get_broadcaster(g->overlay));
 }
 
-kith_time gossip_overload(const struct gossip *g)
+kith_time gossip_overload_us(const struct gossip *g)
 {
-    return detect_overload(g->detect);
+    return detect_overload_us(g->detect);
 }
 
 void gossip_forward_now(struct gossip *g, kith_time now_us)
 {
-    broadcast_forward_now(overlay_broadcasts(g->overlay), now_us);
+    broadcast_forward_now(overlay_get_broadcaster(g->overlay), now_us);
 }
 
-void gossip_sample(struct gossip *g, struct turn *t, const struct event_sample *sample)
+void gossip_on_sample(struct gossip *g, struct turn *t, const struct event_sample *sample)
 {
-    detect_sample(g->detect, sample);
-    loadcast_sample(g->load, t, sample);
+    detect_on_sample(g->detect, sample);
+    loadcast_on_sample(g->load, t, sample);
 }
 
 /* Ignores results without an instance: they are for remote ports (core/control/catalog/lost.h). */
-void gossip_checked(struct gossip *g, struct turn *t, const struct event_checked *checked)
+void gossip_on_check_result(struct gossip *g, struct turn *t, const struct event_checked *checked)
 {
     if (!ulid_is_zero(&checked->instance))
-        loadcast_checked(g->load, t, checked);
+        loadcast_on_check_result(g->load, t, checked);
 }
 
-bool gossip_starts_empty(const struct gossip *g, uint64_t *ret_stamp)
+bool gossip_must_rejoin(const struct gossip *g, uint64_t *ret_stamp)
 {
     *ret_stamp = g->core.forgotten_stamp;
     return g->core.must_rejoin;
@@ -373,7 +373,7 @@ void gossip_resign(struct gossip *g, struct turn *t)
 void gossip_leave(struct gossip *g, struct turn *t, kith_time back_us)
 {
     self_leave(g->self, t, back_us);
-    detect_member(g->detect, t, &g->core.self);
+    detect_on_member(g->detect, t, &g->core.self);
 }
 
 void gossip_listen(struct gossip *g, struct turn *t, const struct bytes *patterns, size_t n)
@@ -383,7 +383,7 @@ void gossip_listen(struct gossip *g, struct turn *t, const struct bytes *pattern
 
 uint32_t gossip_inbox(const struct gossip *g, const struct topic_message **ret)
 {
-    return topics_tapped(g->topics, ret);
+    return topics_read_tap(g->topics, ret);
 }
 
 void gossip_clear_inbox(struct gossip *g)
@@ -397,32 +397,32 @@ void gossip_inject_topic(struct gossip *g, struct turn *t, const struct topic_me
     topics_import(g->topics, t, message, cluster);
 }
 
-void gossip_time(struct gossip *g, struct turn *t)
+void gossip_on_time(struct gossip *g, struct turn *t)
 {
     begin_step(g, t);
     enter_cluster(g, t);
-    admit_time(g->admit, t);
-    rekey_time(g->rekey, t);
-    forgery_time(g->forgery, t);
-    joiner_time(g->joiner, t);
-    self_time(g->self, t);
-    detect_time(g->detect, t);
-    if (g->core.member && !g->core.leaving)
-        coordinates_time(g->core.coordinates, t, members_alive(g->core.members),
-                         core_sees_loss(&g->core));
-    transports_time(g->core.transports, t, g->core.wan);
+    admit_on_time(g->admit, t);
+    rekey_on_time(g->rekey, t);
+    forgery_on_time(g->forgery, t);
+    joiner_on_time(g->joiner, t);
+    self_on_time(g->self, t);
+    detect_on_time(g->detect, t);
+    if (g->core.is_member && !g->core.leaving)
+        coordinates_on_time(g->core.coordinates, t, members_alive_count(g->core.members),
+                            core_has_packet_loss(&g->core));
+    transports_on_time(g->core.transports, t, g->core.wan);
     overlay_set_muted(g->overlay, detect_is_isolated(g->detect));
-    overlay_time(g->overlay, t);
-    loadcast_time(g->load, t);
-    topics_time(g->topics, t);
-    member_events_time(&g->member_events, &g->core, t);
-    reap_time(&g->reaper, &g->core, t);
-    tombstone_gc_time(&g->tombstone_gc, t);
+    overlay_on_time(g->overlay, t);
+    loadcast_on_time(g->load, t);
+    topics_on_time(g->topics, t);
+    member_events_on_time(&g->member_events, &g->core, t);
+    reap_on_time(&g->reaper, &g->core, t);
+    tombstone_gc_on_time(&g->tombstone_gc, t);
 }
 
 kith_time gossip_deadline(const struct gossip *g)
 {
-    if (g->core.member && !g->entered)
+    if (g->core.is_member && !g->entered)
         return 0;
     kith_time at_us = kith_time_min(joiner_deadline(g->joiner), self_deadline(g->self));
     at_us = kith_time_min(at_us, admit_deadline(g->admit));
@@ -432,7 +432,7 @@ kith_time gossip_deadline(const struct gossip *g)
     at_us = kith_time_min(at_us, member_events_deadline(&g->member_events));
     at_us = kith_time_min(at_us, reap_deadline(&g->reaper));
     at_us = kith_time_min(at_us, tombstone_gc_deadline(&g->tombstone_gc));
-    if (g->core.member && !g->core.leaving)
+    if (g->core.is_member && !g->core.leaving)
         at_us = kith_time_min(at_us, coordinates_deadline(g->core.coordinates));
     at_us = kith_time_min(at_us, transports_deadline(g->core.transports, g->core.wan));
     at_us = kith_time_min(at_us, topics_deadline(g->topics));
@@ -447,7 +447,7 @@ static void add_counter(struct info *ret, struct counter *counters, struct arena
         .name = bytes_str(arena_printf(mem, "gossip.%s", name)), .value = (int64_t)value};
 }
 
-void gossip_counters(const struct gossip *g, struct info *ret, struct arena *mem)
+void gossip_add_counters(const struct gossip *g, struct info *ret, struct arena *mem)
 {
     const struct core_counts *c = &g->core.counts;
     size_t fields = sizeof(*c) / sizeof(uint64_t);
@@ -469,6 +469,6 @@ void gossip_counters(const struct gossip *g, struct info *ret, struct arena *mem
     add_counter(ret, counters, mem, "convergence_p99_us",
                 (uint64_t)histogram_quantile(&g->core.convergence, 990));
     ret->counters = counters;
-    topics_info(g->topics, ret, mem);
-    loadcast_info(g->load, ret, mem);
+    topics_add_counters(g->topics, ret, mem);
+    loadcast_add_counters(g->load, ret, mem);
 }

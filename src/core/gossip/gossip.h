@@ -39,12 +39,12 @@ void gossip_check_signatures(struct gossip *g, struct turn *t, const struct even
  * frame. */
 bool gossip_pending_response(const struct gossip *g, struct ack *ret_ack,
                              struct bytes *ret_changed);
-void gossip_link(struct gossip *g, struct turn *t, const struct event_link *link);
-/* Called for every changed row, after members_changed(); `before` is NULL when no member changed. */
-void gossip_changed(struct gossip *g, struct turn *t, const struct row *row,
-                    const struct member *before);
+void gossip_on_link(struct gossip *g, struct turn *t, const struct event_link *link);
+/* Called for every changed row, after members_apply_row(); `before` is NULL when no member changed. */
+void gossip_on_row(struct gossip *g, struct turn *t, const struct row *row,
+                   const struct member *before);
 /* The current ring keys: the CURVE key pair that all members share. */
-const struct ring_keys *gossip_ring(const struct gossip *g);
+const struct ring_keys *gossip_ring_keys(const struct gossip *g);
 /* Valid until gossip_free(). */
 const struct first_start *gossip_first_start(const struct gossip *g);
 /* Asks the voters to remove this host from their set. */
@@ -53,21 +53,21 @@ void gossip_resign(struct gossip *g, struct turn *t);
 void gossip_broadcast(struct gossip *g, struct turn *t, struct bytes rows_payload);
 /* Signals a surge: until `until_us`, many hosts broadcast non-urgent rows. Meanwhile broadcasts are forwarded in
  * batches (broadcast.h), and a digest mismatch causes no immediate repair. */
-void gossip_surge(struct gossip *g, kith_time until_us);
+void gossip_begin_surge(struct gossip *g, kith_time until_us);
 /* Whether many announced broadcasts have not reached this peer yet. */
 bool gossip_is_behind(const struct gossip *g);
 /* How long this host's threads wait for a CPU if it is overloaded, else 0. */
-kith_time gossip_overload(const struct gossip *g);
+kith_time gossip_overload_us(const struct gossip *g);
 /* Flushes the batched broadcasts, because an urgent row has arrived. */
 void gossip_forward_now(struct gossip *g, kith_time now_us);
 /* Feed a host sample, or the check result of a local instance, to the load reports. Samples also go to the failure
  * detector. */
-void gossip_sample(struct gossip *g, struct turn *t, const struct event_sample *sample);
-void gossip_checked(struct gossip *g, struct turn *t, const struct event_checked *checked);
+void gossip_on_sample(struct gossip *g, struct turn *t, const struct event_sample *sample);
+void gossip_on_check_result(struct gossip *g, struct turn *t, const struct event_checked *checked);
 /* Whether this peer was forgotten (removed from the cluster's member list) and has exported its own writes. The
  * caller must then drop all rows (state_start_empty()), store *ret_stamp as the local row REJOIN_LOCAL, and restart
  * the daemon. */
-bool gossip_starts_empty(const struct gossip *g, uint64_t *ret_stamp);
+bool gossip_must_rejoin(const struct gossip *g, uint64_t *ret_stamp);
 /* Announces in this peer's member row that it leaves. `back_us` is the expected absence, or 0 to leave permanently. */
 void gossip_leave(struct gossip *g, struct turn *t, kith_time back_us);
 /* Pub/sub across bridges (topics/topics.h). In order: set this peer's own subscriptions, get the messages received
@@ -77,10 +77,10 @@ uint32_t gossip_inbox(const struct gossip *g, const struct topic_message **ret);
 void gossip_clear_inbox(struct gossip *g);
 void gossip_inject_topic(struct gossip *g, struct turn *t, const struct topic_message *message,
                          struct bytes cluster);
-void gossip_time(struct gossip *g, struct turn *t);
+void gossip_on_time(struct gossip *g, struct turn *t);
 kith_time gossip_deadline(const struct gossip *g);
 
 /* Adds the gossip counters for `kith info`. */
-void gossip_counters(const struct gossip *g, struct info *ret, struct arena *mem);
+void gossip_add_counters(const struct gossip *g, struct info *ret, struct arena *mem);
 
 #endif

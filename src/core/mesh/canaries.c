@@ -67,7 +67,7 @@ void canaries_evaluate(struct mesh_service *s)
 
         if (s->stats.withdrawn >> i & 1)
             continue;
-        if (arm_fails(arm, others) ||
+        if (arm_is_failing(arm, others) ||
             (others->requests >= CANARY_REQUESTS && arm->requests >= CANARY_REQUESTS &&
              mean_us(arm) > CANARY_SLOWER * mean_us(others) + CANARY_SLOWER_US))
             withdraw_canary(s, i, arm, others);

@@ -21,7 +21,7 @@ static bool is_significant(const struct mesh_arm *arm, const struct mesh_arm *ba
            (uint64_t)ARM_Z_SCORE * ARM_Z_SCORE * pooled_ppm * (PPM - pooled_ppm);
 }
 
-bool arm_fails(const struct mesh_arm *arm, const struct mesh_arm *baseline)
+bool arm_is_failing(const struct mesh_arm *arm, const struct mesh_arm *baseline)
 {
     struct mesh_arm other = *baseline;
 
@@ -48,13 +48,13 @@ void rollouts_set_version(struct mesh_rollout *r, const struct ulid *version)
 {
     if (ulid_equal(&r->version, version))
         return;
-    if (!r->fails && r->current.requests >= ARM_MIN_REQUESTS) {
+    if (!r->failed && r->current.requests >= ARM_MIN_REQUESTS) {
         r->previous = r->version;
         r->baseline = r->current;
     }
     r->current = ulid_equal(version, &r->previous) ? r->baseline : (struct mesh_arm){0};
     r->version = *version;
-    r->fails = false;
+    r->failed = false;
 }
 
 void rollouts_record(struct mesh_rollout *r, const struct ulid *version,
@@ -73,9 +73,9 @@ void rollouts_record(struct mesh_rollout *r, const struct ulid *version,
 
 void rollouts_evaluate(struct mesh_rollout *r)
 {
-    r->fails = r->fails ||
-               (r->current.requests >= ROLLOUT_REQUESTS &&
-                r->baseline.requests >= ARM_MIN_REQUESTS && arm_fails(&r->current, &r->baseline));
+    r->failed = r->failed || (r->current.requests >= ROLLOUT_REQUESTS &&
+                              r->baseline.requests >= ARM_MIN_REQUESTS &&
+                              arm_is_failing(&r->current, &r->baseline));
 }
 
 void rollouts_decay(struct mesh_rollout *r)

@@ -21,7 +21,7 @@
 
 uint64_t arm_errors_ppm(const struct mesh_arm *arm);
 /* A baseline with fewer than ARM_MIN_REQUESTS requests is padded with successful ones. */
-bool arm_fails(const struct mesh_arm *arm, const struct mesh_arm *baseline);
+bool arm_is_failing(const struct mesh_arm *arm, const struct mesh_arm *baseline);
 /* Halves the counters at the end of a window, unless fewer than ARM_DECAY_FLOOR requests would remain. */
 void arm_decay(struct mesh_arm *arm);
 

@@ -16,7 +16,7 @@ static uint64_t max_of(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-void concurrency_count(struct concurrency_sample *s, uint32_t open, uint32_t per_instance)
+void concurrency_count_open(struct concurrency_sample *s, uint32_t open, uint32_t per_instance)
 {
     uint64_t served = min_of(open, per_instance);
 
@@ -24,7 +24,7 @@ void concurrency_count(struct concurrency_sample *s, uint32_t open, uint32_t per
     s->queued = (uint32_t)min_of(s->queued + (open - served), COUNT_MAX);
 }
 
-void concurrency_add(struct concurrency *c, const struct concurrency_sample *s)
+void concurrency_add_sample(struct concurrency *c, const struct concurrency_sample *s)
 {
     if (!s->queued || !c->count)
         c->unqueued_endpoints = s->endpoints;
@@ -39,20 +39,20 @@ static const struct concurrency_sample *sample_at(const struct concurrency *c, u
     return &c->samples[(c->next + CONCURRENCY_SAMPLES - 1 - back) % CONCURRENCY_SAMPLES];
 }
 
-struct span {
+struct window_stats {
     uint32_t samples;
     uint64_t busy, capacity; /* means, in thousandths of an instance */
     uint64_t completed;
     int64_t growth; /* of the queue */
-    bool open;      /* at least one request was open */
-    bool full;      /* all endpoints were saturated, and their number was constant */
+    bool any_open;  /* at least one request was open */
+    bool saturated; /* all endpoints were saturated, and their number was constant */
 };
 
-static struct span span_of(const struct concurrency *c, uint32_t per_instance, uint32_t now_ms,
-                           uint32_t length_ms)
+static struct window_stats summarize_window(const struct concurrency *c, uint32_t per_instance,
+                                            uint32_t now_ms, uint32_t length_ms)
 {
     const struct concurrency_sample *last = sample_at(c, 0);
-    struct span ret = {.full = true};
+    struct window_stats ret = {.saturated = true};
 
     for (; ret.samples < c->count; ret.samples++) {
         const struct concurrency_sample *s = sample_at(c, ret.samples);
@@ -63,9 +63,9 @@ static struct span span_of(const struct concurrency *c, uint32_t per_instance, u
         ret.capacity += s->endpoints * MILLI;
         ret.completed = last->completed - s->completed;
         ret.growth = (int64_t)last->queued - s->queued;
-        ret.open = ret.open || s->served;
-        ret.full = ret.full && s->endpoints == last->endpoints &&
-                   s->served >= (uint64_t)s->endpoints * per_instance;
+        ret.any_open = ret.any_open || s->served;
+        ret.saturated = ret.saturated && s->endpoints == last->endpoints &&
+                        s->served >= (uint64_t)s->endpoints * per_instance;
     }
     ret.busy /= max_of(ret.samples, 1);
     ret.capacity /= max_of(ret.samples, 1);
@@ -73,7 +73,7 @@ static struct span span_of(const struct concurrency *c, uint32_t per_instance, u
 }
 
 /* Arrivals per completion, in thousandths. A count of n has a noise of its square root. */
-static uint64_t arrival_ratio(const struct span *s)
+static uint64_t arrival_ratio(const struct window_stats *s)
 {
     int64_t arrived = (int64_t)s->completed + 1 + s->growth;
 
@@ -84,15 +84,16 @@ static uint64_t arrival_ratio(const struct span *s)
     return min_of(max_of(ratio, MILLI), RATIO_MAX);
 }
 
-static bool has_standing_queue(const struct concurrency *c, const struct span *s)
+static bool has_standing_queue(const struct concurrency *c, const struct window_stats *s)
 {
     uint64_t change = (uint64_t)(s->growth < 0 ? -s->growth : s->growth);
 
-    return s->full && s->samples < c->count + (c->count == CONCURRENCY_SAMPLES) &&
+    return s->saturated && s->samples < c->count + (c->count == CONCURRENCY_SAMPLES) &&
            sample_at(c, 0)->endpoints > c->unqueued_endpoints && change <= isqrt(s->completed) / 4;
 }
 
-static struct concurrency_load load_of(const struct span *s, uint64_t ratio, uint64_t open)
+static struct concurrency_load estimate_load(const struct window_stats *s, uint64_t ratio,
+                                             uint64_t open)
 {
     uint64_t load = min_of(s->busy * ratio / MILLI, max_of(s->busy, open));
 
@@ -105,22 +106,22 @@ struct concurrency_load concurrency_load(const struct concurrency *c, uint32_t p
                                          uint32_t now_ms)
 {
     const struct concurrency_sample *last = sample_at(c, 0);
-    struct span window = span_of(c, per_instance, now_ms, CONCURRENCY_WINDOW_MS);
-    struct span recent = span_of(c, per_instance, now_ms, CONCURRENCY_RECENT_MS);
+    struct window_stats window = summarize_window(c, per_instance, now_ms, CONCURRENCY_WINDOW_MS);
+    struct window_stats recent = summarize_window(c, per_instance, now_ms, CONCURRENCY_RECENT_MS);
     uint64_t open = ((uint64_t)last->served + last->queued) * MILLI / per_instance;
 
     if (!window.samples)
         return (struct concurrency_load){0};
-    struct concurrency_load ret = load_of(
+    struct concurrency_load ret = estimate_load(
         &window, has_standing_queue(c, &window) ? MILLI * 3 / 2 : arrival_ratio(&window), open);
 
     /* Ignore growth that is within the noise. */
     if (recent.growth > 2 * (int64_t)isqrt(recent.completed + 1)) {
-        struct concurrency_load sudden = load_of(&recent, arrival_ratio(&recent), open);
+        struct concurrency_load sudden = estimate_load(&recent, arrival_ratio(&recent), open);
 
         ret = sudden.load > ret.load ? sudden : ret;
     }
-    if (!ret.load && (window.open || window.completed))
+    if (!ret.load && (window.any_open || window.completed))
         ret.load = 1;
     return ret;
 }

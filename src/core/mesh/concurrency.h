@@ -51,8 +51,8 @@ struct concurrency_load {
 
 /* Adds the open requests of one endpoint. `per_instance` is the number of concurrent requests that saturate an
  * instance, at least 1. */
-void concurrency_count(struct concurrency_sample *s, uint32_t open, uint32_t per_instance);
-void concurrency_add(struct concurrency *c, const struct concurrency_sample *s);
+void concurrency_count_open(struct concurrency_sample *s, uint32_t open, uint32_t per_instance);
+void concurrency_add_sample(struct concurrency *c, const struct concurrency_sample *s);
 /* Estimates the load in the window that ends at `now_ms`. Zero if the window has no samples. */
 struct concurrency_load concurrency_load(const struct concurrency *c, uint32_t per_instance,
                                          uint32_t now_ms);

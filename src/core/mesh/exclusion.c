@@ -15,50 +15,50 @@ struct search {
 };
 
 /* Services that HAProxy has already accepted come first: of two that conflict, the changed one is excluded. */
-static void list_services(struct search *x)
+static void list_services(struct search *search)
 {
     struct mesh_service *s;
 
-    TREE_FOREACH (s, mesh_services, &x->mesh->services)
-        x->included++;
-    x->list = mem_alloc((x->included + 1) * sizeof(struct mesh_service *));
+    TREE_FOREACH (s, mesh_services, &search->mesh->services)
+        search->included++;
+    search->list = mem_alloc((search->included + 1) * sizeof(struct mesh_service *));
     for (int changed = 0; changed <= 1; changed++) {
-        TREE_FOREACH (s, mesh_services, &x->mesh->services) {
+        TREE_FOREACH (s, mesh_services, &search->mesh->services) {
             if (s->loaded != changed)
-                x->list[x->count++] = s;
+                search->list[search->count++] = s;
         }
     }
 }
 
-static void include_first(struct search *x, uint32_t count)
+static void include_first(struct search *search, uint32_t count)
 {
-    for (; x->included > count; x->included--)
-        TREE_REMOVE(mesh_services, &x->mesh->services, x->list[x->included - 1]);
-    for (; x->included < count; x->included++)
-        TREE_INSERT(mesh_services, &x->mesh->services, x->list[x->included]);
+    for (; search->included > count; search->included--)
+        TREE_REMOVE(mesh_services, &search->mesh->services, search->list[search->included - 1]);
+    for (; search->included < count; search->included++)
+        TREE_INSERT(mesh_services, &search->mesh->services, search->list[search->included]);
 }
 
-static enum exclusion_verdict check_first(struct search *x, uint32_t count)
+static enum exclusion_verdict check_first(struct search *search, uint32_t count)
 {
     struct buf message = {0};
 
-    include_first(x, count);
-    enum exclusion_verdict verdict = x->check(x->arg, &message);
+    include_first(search, count);
+    enum exclusion_verdict verdict = search->check(search->arg, &message);
 
     if (verdict == EXCLUSION_REFUSED) {
-        buf_reset(&x->message);
-        buf_str(&x->message, message.len ? buf_cstr(&message) : "no reason was given");
+        buf_reset(&search->message);
+        buf_str(&search->message, message.len ? buf_cstr(&message) : "no reason was given");
     }
     buf_deinit(&message);
     return verdict;
 }
 
 /* The first *good services are accepted, and all together are not. Advances *good to the first refused one. */
-static bool bisect_services(struct search *x, uint32_t *good)
+static bool bisect_services(struct search *search, uint32_t *good)
 {
-    for (uint32_t bad = x->count; bad - *good > 1;) {
+    for (uint32_t bad = search->count; bad - *good > 1;) {
         uint32_t middle = *good + (bad - *good) / 2;
-        enum exclusion_verdict verdict = check_first(x, middle);
+        enum exclusion_verdict verdict = check_first(search, middle);
 
         if (verdict == EXCLUSION_UNKNOWN)
             return false;
@@ -70,36 +70,37 @@ static bool bisect_services(struct search *x, uint32_t *good)
     return true;
 }
 
-static void exclude_service(struct search *x, uint32_t index)
+static void exclude_service(struct search *search, uint32_t index)
 {
-    struct mesh_service *s = x->list[index];
+    struct mesh_service *s = search->list[index];
 
-    include_first(x, index);
-    x->count--;
-    memmove(&x->list[index], &x->list[index + 1],
-            (x->count - index) * sizeof(struct mesh_service *));
-    s->refusal = arena_bytes(&s->mem, buf_bytes(&x->message));
+    include_first(search, index);
+    search->count--;
+    memmove(&search->list[index], &search->list[index + 1],
+            (search->count - index) * sizeof(struct mesh_service *));
+    s->refusal = arena_bytes(&s->mem, buf_bytes(&search->message));
     s->configured = s->loaded = false;
     for (uint32_t i = 0; i < s->servers_n; i++)
         s->servers[i].applied = MESH_SERVER_ABSENT;
-    TREE_INSERT(mesh_services, &x->mesh->excluded, s);
+    TREE_INSERT(mesh_services, &search->mesh->excluded, s);
 }
 
 uint32_t exclusion_search(struct mesh *m, exclusion_check *check, void *arg)
 {
-    struct search x = {.mesh = m, .check = check, .arg = arg};
+    struct search search = {.mesh = m, .check = check, .arg = arg};
     uint32_t found = 0, good = 0;
 
-    list_services(&x);
-    while (found < EXCLUSION_MAX && good < x.count &&
-           check_first(&x, x.count) == EXCLUSION_REFUSED &&
-           (found || check_first(&x, 0) == EXCLUSION_ACCEPTED) && bisect_services(&x, &good)) {
-        exclude_service(&x, good);
+    list_services(&search);
+    while (found < EXCLUSION_MAX && good < search.count &&
+           check_first(&search, search.count) == EXCLUSION_REFUSED &&
+           (found || check_first(&search, 0) == EXCLUSION_ACCEPTED) &&
+           bisect_services(&search, &good)) {
+        exclude_service(&search, good);
         found++;
     }
-    include_first(&x, x.count);
-    mem_free(x.list);
-    buf_deinit(&x.message);
+    include_first(&search, search.count);
+    mem_free(search.list);
+    buf_deinit(&search.message);
     return found;
 }
 

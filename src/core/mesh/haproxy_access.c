@@ -11,7 +11,8 @@
  * earlier release did not validate them. */
 static bool is_valid_caller(struct bytes name)
 {
-    return label_ok(name.len && name.data[0] == '_' ? bytes_of(name.data + 1, name.len - 1) : name);
+    return label_is_valid(name.len && name.data[0] == '_' ? bytes_of(name.data + 1, name.len - 1)
+                                                          : name);
 }
 
 static struct bytes without_port(struct bytes address)
@@ -21,7 +22,7 @@ static struct bytes without_port(struct bytes address)
     return colon ? bytes_of(address.data, (size_t)(colon - address.data)) : address;
 }
 
-void haproxy_access_local(struct buf *out, const struct mesh_service *s)
+void haproxy_access_write_local(struct buf *out, const struct mesh_service *s)
 {
     buf_str(out, "  tcp-request connection set-var(sess.as) str(" UNKNOWN_CALLER ")\n");
     for (uint32_t i = 0; i < s->callers_n; i++) {
@@ -41,7 +42,7 @@ void haproxy_access_local(struct buf *out, const struct mesh_service *s)
                                                   : "tcp-request content reject");
 }
 
-void haproxy_access_inbound(struct buf *out, const struct mesh *m)
+void haproxy_access_write_inbound(struct buf *out, const struct mesh *m)
 {
     struct mesh_service *s;
 

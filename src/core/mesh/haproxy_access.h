@@ -8,8 +8,8 @@
 #include "core/mesh/mesh.h"
 
 /* Writes the rules of a service's frontend that identify the caller, and reject unknown ones if `allow` is set. */
-void haproxy_access_local(struct buf *out, const struct mesh_service *s);
+void haproxy_access_write_local(struct buf *out, const struct mesh_service *s);
 /* Writes the rules that check the caller in the frontend for other hosts. */
-void haproxy_access_inbound(struct buf *out, const struct mesh *m);
+void haproxy_access_write_inbound(struct buf *out, const struct mesh *m);
 
 #endif

@@ -59,19 +59,19 @@ static void write_backend_name(struct buf *out, const struct mesh_service *s, ui
         buf_printf(out, ".%u", (unsigned)canary);
 }
 
-void haproxy_server_name(struct buf *out, const struct mesh_service *s,
-                         const struct mesh_server *server)
+void haproxy_write_server_name(struct buf *out, const struct mesh_service *s,
+                               const struct mesh_server *server)
 {
     write_backend_name(out, s, server->canary);
     buf_printf(out, "/%s", ulid_text(&server->id).s);
 }
 
-void haproxy_server_options(struct buf *out, const struct mesh *m, const struct mesh_service *s,
-                            const struct mesh_server *server)
+void haproxy_write_server_options(struct buf *out, const struct mesh *m,
+                                  const struct mesh_service *s, const struct mesh_server *server)
 {
-    haproxy_tls_server(out, m, s, server);
+    haproxy_tls_write_server(out, m, s, server);
     buf_str(out, s->spec.http2 ? " proto h2" : "");
-    buf_printf(out, " id %u", (unsigned)server->number);
+    buf_printf(out, " id %u", (unsigned)server->haproxy_id);
 }
 
 /* ---- sections of the file ---- */
@@ -87,9 +87,9 @@ static void write_global(struct buf *out, const struct mesh *m, const struct hap
                "  stats socket unix@" HAPROXY_SOCKET " mode 600 level admin expose-fd listeners\n"
                "  hard-stop-after " IDLE_TIMEOUT "\n"
                "  mworker-max-reloads " MAX_RELOADS "\n" BUFFER_TUNING,
-               setup->socket);
-    haproxy_ingress_global(out, &setup->ingress);
-    haproxy_hold_global(out, m);
+               setup->socket_number);
+    haproxy_ingress_write_global(out, &setup->ingress);
+    haproxy_hold_write_global(out, m);
     buf_str(out, "defaults\n"
                  "  log global\n"
                  "  timeout connect " CONNECT_TIMEOUT "\n"
@@ -133,7 +133,7 @@ static void write_fallback(struct buf *out, const struct mesh *m, const struct m
     if (other && other->spec.kind == spec->kind)
         buf_printf(out, "  use_backend " BYTES_FMT " if %s\n", BYTES_ARG(spec->fallback),
                    buf_cstr(&no_servers));
-    haproxy_stale_rules(out, s, buf_cstr(&no_servers));
+    haproxy_stale_write_rules(out, s, buf_cstr(&no_servers));
     if (spec->answer.status && spec->kind == MESH_KIND_HTTP) {
         /* `http-request return` would take precedence over the stale cache. `http-error` only replaces the responses
          * that HAProxy generates. */
@@ -150,12 +150,12 @@ static void write_fallback(struct buf *out, const struct mesh *m, const struct m
 /* A canary is either another service, or tagged endpoints of this one. */
 static void write_canary_rules(struct buf *out, const struct mesh *m, const struct mesh_service *s)
 {
-    uint32_t below = 0;
+    uint32_t cumulative_ppm = 0;
 
     for (uint32_t i = 0; i < s->spec.traffic_n; i++) {
         const struct mesh_service *other = mesh_find(m, s->spec.traffic[i].tag);
 
-        below += s->spec.traffic[i].ppm;
+        cumulative_ppm += s->spec.traffic[i].ppm;
         struct buf to = {0};
 
         if (other && other != s && other->spec.kind == s->spec.kind && !s->spec.traffic[i].tag_only)
@@ -163,8 +163,8 @@ static void write_canary_rules(struct buf *out, const struct mesh *m, const stru
         else
             write_backend_name(&to, s, i + 1);
         buf_printf(out, "  use_backend %s if { var(txn.share) -m int lt %u } { nbsrv(%s) gt 0 } !",
-                   buf_cstr(&to), (unsigned)below, buf_cstr(&to));
-        haproxy_marks_withdrawn(out, s, i);
+                   buf_cstr(&to), (unsigned)cumulative_ppm, buf_cstr(&to));
+        haproxy_marks_write_withdrawn(out, s, i);
         buf_byte(out, '\n');
         buf_deinit(&to);
     }
@@ -189,7 +189,7 @@ static void write_frontend(struct buf *out, const struct mesh *m, const struct m
      * two. */
     buf_printf(out, "frontend " BYTES_FMT ":\n  bind " BYTES_FMT "\n  mode %s\n",
                BYTES_ARG(s->name), BYTES_ARG(s->address), http ? "http" : "tcp");
-    haproxy_access_local(out, s);
+    haproxy_access_write_local(out, s);
     if (http) {
         buf_printf(out,
                    "  log-format \"" BYTES_FMT
@@ -197,7 +197,7 @@ static void write_frontend(struct buf *out, const struct mesh *m, const struct m
                    "  http-request set-var(txn.at) date(0,us)\n"
                    "  http-response set-var(txn.us) date(0,us),sub(txn.at)\n",
                    BYTES_ARG(s->name), haproxy_trace_format(&m->tracing));
-        haproxy_trace_rules(out, &m->tracing);
+        haproxy_trace_write_rules(out, &m->tracing);
         buf_printf(out, HANDOFF_RULE, s->spec.http2 ? "http2" : "http");
     } else {
         buf_printf(out, "  log-format \"" BYTES_FMT " %%b %%s 0 %%ts %%rc %%Tc ms 0 %%lc _\"\n",
@@ -209,7 +209,7 @@ static void write_frontend(struct buf *out, const struct mesh *m, const struct m
         buf_printf(out, "  %s set-var(txn.share) rand(1000000)\n",
                    http ? "http-request" : "tcp-request content");
     write_fallback(out, m, s);
-    haproxy_hold_rules(out, s);
+    haproxy_hold_write_rules(out, s);
     write_canary_rules(out, m, s);
     buf_printf(out, "  default_backend " BYTES_FMT "\n", BYTES_ARG(s->name));
 }
@@ -255,7 +255,7 @@ static void write_backend(struct buf *out, const struct mesh *m, struct mesh_ser
         /* On an HTTP/2 connection that clients share, one slow reader would stall the others. */
         buf_printf(out, "  http-reuse %s\n", s->spec.http2 ? "safe" : "always");
         buf_str(out, "  http-request disable-l7-retry if ");
-        haproxy_marks_no_retries(out, s);
+        haproxy_marks_write_no_retries(out, s);
         buf_printf(out, "\n  timeout server %u\n",
                    (unsigned)(s->spec.answer_ms ? s->spec.answer_ms : HAPROXY_SERVER_TIMEOUT_MS));
     }
@@ -267,7 +267,7 @@ static void write_backend(struct buf *out, const struct mesh *m, struct mesh_ser
             continue;
         haproxy_tls_mark_ca_loaded(m, server);
         buf_printf(out, "  server %s ", ulid_text(&server->id).s);
-        haproxy_server_options(out, m, s, server);
+        haproxy_write_server_options(out, m, s, server);
         buf_printf(out, " weight %u maxconn %u\n", (unsigned)server->weight,
                    (unsigned)server->limit);
     }
@@ -320,17 +320,17 @@ bool haproxy_config_covers(const struct mesh *m, struct bytes previous)
     return known;
 }
 
-void haproxy_config(struct buf *out, struct mesh *m, const struct haproxy_setup *setup)
+void haproxy_write_config(struct buf *out, struct mesh *m, const struct haproxy_setup *setup)
 {
     struct mesh_service *s;
 
     write_global(out, m, setup);
-    haproxy_tls_listener(out, m);
-    mesh_relay_config(out, m);
+    haproxy_tls_write_listener(out, m);
+    mesh_relay_write_config(out, m);
     buf_str(out, HANDOFF_BACKENDS);
-    haproxy_hold_backends(out, m);
-    haproxy_stale_caches(out, m);
-    haproxy_ingress_config(out, m, &setup->ingress);
+    haproxy_hold_write_backends(out, m);
+    haproxy_stale_write_caches(out, m);
+    haproxy_ingress_write_config(out, m, &setup->ingress);
     TREE_FOREACH (s, mesh_services, &m->services) {
         write_frontend(out, m, s);
         for (uint32_t canary = 0; canary <= s->spec.traffic_n; canary++)

@@ -22,25 +22,25 @@
 #define HAPROXY_SOCKET_MAX 24 /* size of that name, including the NUL */
 
 struct haproxy_setup {
-    unsigned socket;  /* the number in HAPROXY_SOCKET */
-    const char *user; /* the worker switches to this user; NULL: no switch */
-    const char *log;  /* datagram socket for the request log; NULL: no log */
+    unsigned socket_number; /* the number in HAPROXY_SOCKET */
+    const char *user;       /* the worker switches to this user; NULL: no switch */
+    const char *log;        /* datagram socket for the request log; NULL: no log */
     struct haproxy_listeners ingress;
 };
 
 /* Writes the whole configuration, and marks the state in `m` as applied to HAProxy. */
-void haproxy_config(struct buf *out, struct mesh *m, const struct haproxy_setup *setup);
+void haproxy_write_config(struct buf *out, struct mesh *m, const struct haproxy_setup *setup);
 
 /* True if `m` has everything in a previous daemon's configuration file: all its services, and its frontends for
  * other hosts and clusters. */
 bool haproxy_config_covers(const struct mesh *m, struct bytes previous);
 
 /* Writes BACKEND/SERVER. The backend is SERVICE, or SERVICE.N for its Nth canary. */
-void haproxy_server_name(struct buf *out, const struct mesh_service *s,
-                         const struct mesh_server *server);
+void haproxy_write_server_name(struct buf *out, const struct mesh_service *s,
+                               const struct mesh_server *server);
 /* Writes a server's address and options, except for its weight and maxconn. */
-void haproxy_server_options(struct buf *out, const struct mesh *m, const struct mesh_service *s,
-                            const struct mesh_server *server);
+void haproxy_write_server_options(struct buf *out, const struct mesh *m,
+                                  const struct mesh_service *s, const struct mesh_server *server);
 
 /* Appends one word that HAProxy reads as exactly this text (configuration.txt, 2.2). Not for log formats, in which %
  * has a meaning. */

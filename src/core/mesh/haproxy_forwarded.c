@@ -35,7 +35,7 @@
     "  http-request set-header Forwarded "                                                         \
     "'for=%[var(txn.client)];host=\"%[var(txn.host),json]\";proto=%[var(txn.proto)]'\n"
 
-void haproxy_forwarded_list(struct buf *out, const struct bytes *ranges, uint32_t n)
+void haproxy_forwarded_write_list(struct buf *out, const struct bytes *ranges, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
         if (ipaddr_is_range(ranges[i]))
@@ -59,7 +59,7 @@ static void write_hop(struct buf *out, int hop)
         hop, hop);
 }
 
-void haproxy_forwarded_rules(struct buf *out, bool has_trusted)
+void haproxy_forwarded_write_rules(struct buf *out, bool has_trusted)
 {
     buf_str(out, DIRECT);
     if (!has_trusted) {

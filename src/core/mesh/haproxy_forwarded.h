@@ -12,8 +12,8 @@
 #define HAPROXY_TRUSTED "trusted.list"
 
 /* Writes the content of HAPROXY_TRUSTED. */
-void haproxy_forwarded_list(struct buf *out, const struct bytes *ranges, uint32_t n);
+void haproxy_forwarded_write_list(struct buf *out, const struct bytes *ranges, uint32_t n);
 /* Writes the rules for the frontend. `has_trusted`: HAPROXY_TRUSTED is not empty. */
-void haproxy_forwarded_rules(struct buf *out, bool has_trusted);
+void haproxy_forwarded_write_rules(struct buf *out, bool has_trusted);
 
 #endif

@@ -32,25 +32,25 @@ static const char LUA[] =
     "end\n"
     "core.register_action('kith_hold', {'tcp-req', 'http-req'}, hold, 3)\n";
 
-void haproxy_hold_file(struct buf *out)
+void haproxy_hold_write_script(struct buf *out)
 {
     buf_printf(out, LUA, POLL_INTERVAL_MS);
 }
 
-static bool has_held_service(const struct mesh *m)
+static bool has_scale_to_zero_service(const struct mesh *m)
 {
     struct mesh_service *s;
 
     TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services) {
-        if (s->held)
+        if (s->scales_to_zero)
             return true;
     }
     return false;
 }
 
-void haproxy_hold_global(struct buf *out, const struct mesh *m)
+void haproxy_hold_write_global(struct buf *out, const struct mesh *m)
 {
-    if (has_held_service(m))
+    if (has_scale_to_zero_service(m))
         buf_str(out,
                 "  .if feature(LUA)\n"
                 "  .if version_atleast(3.2)\n  tune.lua.bool-sample-conversion normal\n  .endif\n"
@@ -58,18 +58,18 @@ void haproxy_hold_global(struct buf *out, const struct mesh *m)
 }
 
 /* The TCP counterpart of HANDOFF_BACKENDS in haproxy_config.c. */
-void haproxy_hold_backends(struct buf *out, const struct mesh *m)
+void haproxy_hold_write_backends(struct buf *out, const struct mesh *m)
 {
-    if (has_held_service(m))
+    if (has_scale_to_zero_service(m))
         buf_str(out, "backend .again.tcp\n  mode tcp\n  server here 0.0.0.0\n");
 }
 
-void haproxy_hold_rules(struct buf *out, const struct mesh_service *s)
+void haproxy_hold_write_rules(struct buf *out, const struct mesh_service *s)
 {
     bool http = s->spec.kind == MESH_KIND_HTTP;
     struct buf no_servers = {0};
 
-    if (!s->held || s->spec.fallback.len || s->spec.answer.status)
+    if (!s->scales_to_zero || s->spec.fallback.len || s->spec.answer.status)
         return;
     buf_printf(&no_servers, "{ nbsrv(" BYTES_FMT ") eq 0 }", BYTES_ARG(s->name));
     buf_str(out, "  .if feature(LUA)\n");

@@ -16,11 +16,11 @@
 
 /* These write parts of the configuration: global settings, extra backends, and the rules of a service's frontend.
  * They write nothing unless a service scales to zero. */
-void haproxy_hold_global(struct buf *out, const struct mesh *m);
-void haproxy_hold_backends(struct buf *out, const struct mesh *m);
-void haproxy_hold_rules(struct buf *out, const struct mesh_service *s);
+void haproxy_hold_write_global(struct buf *out, const struct mesh *m);
+void haproxy_hold_write_backends(struct buf *out, const struct mesh *m);
+void haproxy_hold_write_rules(struct buf *out, const struct mesh_service *s);
 
 /* Writes the Lua script HAPROXY_HOLD. */
-void haproxy_hold_file(struct buf *out);
+void haproxy_hold_write_script(struct buf *out);
 
 #endif

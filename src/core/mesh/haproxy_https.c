@@ -82,12 +82,12 @@ static void update_certificate(struct mesh_https *h, const struct served_certifi
 }
 
 /* Returns true if the content has changed. */
-static bool replace_text(struct buf *held, struct bytes text)
+static bool replace_text(struct buf *current, struct bytes text)
 {
-    if (bytes_equal(buf_bytes(held), text))
+    if (bytes_equal(buf_bytes(current), text))
         return false;
-    buf_reset(held);
-    buf_append(held, text.data, text.len);
+    buf_reset(current);
+    buf_append(current, text.data, text.len);
     return true;
 }
 
@@ -109,7 +109,7 @@ static bool update_challenges(struct mesh_https *h, const struct effect_certific
 
 bool haproxy_https_update(struct mesh_https *h, const struct effect_certificates *e)
 {
-    bool had_any = haproxy_https_any(h), reloads = update_challenges(h, e);
+    bool had_any = haproxy_https_has_cert(h), reloads = update_challenges(h, e);
     struct mesh_certificate *c, *next;
 
     for (uint32_t i = 0; i < e->certificates_n; i++)
@@ -122,10 +122,10 @@ bool haproxy_https_update(struct mesh_https *h, const struct effect_certificates
         else
             remove_certificate(h, c);
     }
-    return reloads || had_any != haproxy_https_any(h);
+    return reloads || had_any != haproxy_https_has_cert(h);
 }
 
-bool haproxy_https_any(const struct mesh_https *h)
+bool haproxy_https_has_cert(const struct mesh_https *h)
 {
     return h->count > h->refused;
 }
@@ -134,7 +134,7 @@ bool haproxy_https_any(const struct mesh_https *h)
 
 /* The pattern is strict because the token is echoed. Challenges for other names reach their service, which may have
  * its own ACME client. */
-void haproxy_https_challenge(struct buf *out, const struct mesh_https *h)
+void haproxy_https_write_challenge(struct buf *out, const struct mesh_https *h)
 {
     if (!h->challenges.len)
         return;
@@ -148,7 +148,7 @@ void haproxy_https_challenge(struct buf *out, const struct mesh_https *h)
 }
 
 /* A client that came through NAT or a proxy used another port than this host has, so it gets the default port. */
-void haproxy_https_location(struct buf *out, struct bytes port)
+void haproxy_https_write_location(struct buf *out, struct bytes port)
 {
     buf_str(
         out,
@@ -169,7 +169,7 @@ uint32_t haproxy_https_max_files(const struct mesh_https *h)
     return h->count + 3;
 }
 
-void haproxy_https_files(struct haproxy_files *f, struct mesh_https *h)
+void haproxy_https_add_files(struct haproxy_files *f, struct mesh_https *h)
 {
     struct buf text = {0}, list = {0}, names = {0};
     struct mesh_certificate *c;
@@ -213,7 +213,7 @@ static void write_load_commands(struct buf *out, struct mesh_certificate *c)
     c->loaded = LOADED_CURRENT;
 }
 
-void haproxy_https_steps(struct buf *out, struct mesh_https *h)
+void haproxy_https_write_commands(struct buf *out, struct mesh_https *h)
 {
     struct mesh_certificate *c;
 
@@ -237,7 +237,7 @@ static bool has_substring(struct bytes text, struct bytes word)
     return false;
 }
 
-bool haproxy_https_blame(struct mesh_https *h, const char *problem)
+bool haproxy_https_exclude_refused(struct mesh_https *h, const char *problem)
 {
     struct mesh_certificate *c;
 

@@ -35,21 +35,21 @@ void haproxy_https_deinit(struct mesh_https *h);
 /* Replaces the certificates and challenges. Returns true if HAProxy needs a reload. */
 bool haproxy_https_update(struct mesh_https *h, const struct effect_certificates *e);
 /* Whether there is a certificate to serve. */
-bool haproxy_https_any(const struct mesh_https *h);
+bool haproxy_https_has_cert(const struct mesh_https *h);
 
 /* These write frontend rules: the response to ACME challenges, and the HTTPS URL to redirect to. Both read txn.name
  * (the requested host name), and the second also the variables of haproxy_forwarded.h. */
-void haproxy_https_challenge(struct buf *out, const struct mesh_https *h);
-void haproxy_https_location(struct buf *out, struct bytes port);
+void haproxy_https_write_challenge(struct buf *out, const struct mesh_https *h);
+void haproxy_https_write_location(struct buf *out, struct bytes port);
 
 uint32_t haproxy_https_max_files(const struct mesh_https *h);
-void haproxy_https_files(struct haproxy_files *f, struct mesh_https *h);
+void haproxy_https_add_files(struct haproxy_files *f, struct mesh_https *h);
 /* Appends the runtime commands for new and renewed certificates. They contain private keys. */
-void haproxy_https_steps(struct buf *out, struct mesh_https *h);
+void haproxy_https_write_commands(struct buf *out, struct mesh_https *h);
 
 /* Call it with HAProxy's error for a refused configuration. Returns true if the error names a certificate, which is
  * then excluded until it is replaced. */
-bool haproxy_https_blame(struct mesh_https *h, const char *problem);
+bool haproxy_https_exclude_refused(struct mesh_https *h, const char *problem);
 /* The error message for the first excluded certificate; empty if there is none. */
 struct bytes haproxy_https_refusal(const struct mesh_https *h);
 

@@ -49,7 +49,7 @@ bool haproxy_ingress_update(struct mesh_ingress *in, const struct effect_ingress
 {
     struct buf trusted = {0};
 
-    haproxy_forwarded_list(&trusted, e->trusted_proxies, e->trusted_proxies_n);
+    haproxy_forwarded_write_list(&trusted, e->trusted_proxies, e->trusted_proxies_n);
     bool changed = !bytes_equal(buf_bytes(&trusted), buf_bytes(&in->trusted));
 
     buf_deinit(&in->trusted);
@@ -58,7 +58,7 @@ bool haproxy_ingress_update(struct mesh_ingress *in, const struct effect_ingress
     return changed;
 }
 
-void haproxy_ingress_files(struct haproxy_files *f, struct mesh_ingress *in)
+void haproxy_ingress_add_files(struct haproxy_files *f, struct mesh_ingress *in)
 {
     struct buf text = {0};
 
@@ -72,7 +72,7 @@ void haproxy_ingress_files(struct haproxy_files *f, struct mesh_ingress *in)
     buf_deinit(&text);
 }
 
-void haproxy_ingress_steps(struct buf *out, struct mesh_ingress *in)
+void haproxy_ingress_write_commands(struct buf *out, struct mesh_ingress *in)
 {
     if (!in->configured || in->applied_until_s == in->healthy_until_s)
         return;
@@ -161,7 +161,7 @@ static struct bytes next_line(struct bytes *text)
     return line;
 }
 
-struct bytes haproxy_ingress_binds(struct bytes config)
+struct bytes haproxy_ingress_find_binds(struct bytes config)
 {
     struct bytes binds = {0};
 
@@ -175,7 +175,7 @@ struct bytes haproxy_ingress_binds(struct bytes config)
     return binds;
 }
 
-bool haproxy_ingress_has(struct bytes binds, const char *socket)
+bool haproxy_ingress_has_bind(struct bytes binds, const char *socket)
 {
     struct bytes wanted = bytes_str(socket);
     size_t skip = bytes_str(BIND).len;
@@ -189,7 +189,7 @@ bool haproxy_ingress_has(struct bytes binds, const char *socket)
     return false;
 }
 
-void haproxy_ingress_global(struct buf *out, const struct haproxy_listeners *listeners)
+void haproxy_ingress_write_global(struct buf *out, const struct haproxy_listeners *listeners)
 {
     if (has_listener(listeners))
         buf_str(out, H2_WINDOW);
@@ -232,7 +232,7 @@ static bool is_routed(const struct mesh_service *s)
 {
     struct buf why = {0};
     bool routed = find_ingress_caller(s) && s->spec.kind == MESH_KIND_HTTP &&
-                  config_rules_ingress(&s->spec, &why) &&
+                  config_rules_check_ingress(&s->spec, &why) &&
                   (!s->spec.path.len || config_rules_is_path(s->spec.path));
 
     buf_deinit(&why);
@@ -296,8 +296,8 @@ static void write_backend(struct buf *out, const struct mesh_service *s)
                BYTES_ARG(find_ingress_caller(s)->value), s->spec.http2 ? " proto h2" : "");
 }
 
-void haproxy_ingress_config(struct buf *out, struct mesh *m,
-                            const struct haproxy_listeners *listeners)
+void haproxy_ingress_write_config(struct buf *out, struct mesh *m,
+                                  const struct haproxy_listeners *listeners)
 {
     struct mesh_service *s;
     struct arena mem = {0};
@@ -321,11 +321,11 @@ void haproxy_ingress_config(struct buf *out, struct mesh *m,
     buf_str(out, FRONTEND "  mode http\n");
     write_binds(out, listeners);
     buf_str(out, UNANSWERED_FORMAT HEALTH NORMALIZE_HOST);
-    haproxy_https_challenge(out, &m->https);
+    haproxy_https_write_challenge(out, &m->https);
     write_wildcards(out, list, n);
-    haproxy_forwarded_rules(out, m->ingress.trusted.len > 0);
+    haproxy_forwarded_write_rules(out, m->ingress.trusted.len > 0);
     if (m->https.configured)
-        haproxy_https_location(out, managed_port(listeners));
+        haproxy_https_write_location(out, managed_port(listeners));
     for (uint32_t i = 0; i < n; i++) {
         for (uint32_t k = 0; k < ingress_names_count(&list[i]->spec); k++)
             write_route(out, list[i], route_name(list[i], k));

@@ -30,19 +30,19 @@ bool haproxy_ingress_is_https(const char *address);
 bool haproxy_ingress_update(struct mesh_ingress *in, const struct effect_ingress *e, int64_t now_s);
 
 /* These write the ingress's parts of the configuration. Without certificates the https addresses are omitted. */
-void haproxy_ingress_global(struct buf *out, const struct haproxy_listeners *listeners);
-void haproxy_ingress_config(struct buf *out, struct mesh *m,
-                            const struct haproxy_listeners *listeners);
+void haproxy_ingress_write_global(struct buf *out, const struct haproxy_listeners *listeners);
+void haproxy_ingress_write_config(struct buf *out, struct mesh *m,
+                                  const struct haproxy_listeners *listeners);
 
-/* haproxy_ingress_files() adds at most this many files. */
+/* haproxy_ingress_add_files() adds at most this many files. */
 #define HAPROXY_INGRESS_FILES 2
-void haproxy_ingress_files(struct haproxy_files *f, struct mesh_ingress *in);
+void haproxy_ingress_add_files(struct haproxy_files *f, struct mesh_ingress *in);
 /* Appends the command that updates the health URL, if one is needed. */
-void haproxy_ingress_steps(struct buf *out, struct mesh_ingress *in);
+void haproxy_ingress_write_commands(struct buf *out, struct mesh_ingress *in);
 
 /* The first function extracts the ingress's `bind` lines from a configuration. The second searches them for
  * ADDR:PORT. */
-struct bytes haproxy_ingress_binds(struct bytes config);
-bool haproxy_ingress_has(struct bytes binds, const char *socket);
+struct bytes haproxy_ingress_find_binds(struct bytes config);
+bool haproxy_ingress_has_bind(struct bytes binds, const char *socket);
 
 #endif

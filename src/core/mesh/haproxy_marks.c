@@ -15,17 +15,17 @@ static void write_condition(struct buf *out, const struct mesh_service *s, uint3
     buf_str(out, "),map(" HAPROXY_MARKS ") -m found }");
 }
 
-void haproxy_marks_no_retries(struct buf *out, const struct mesh_service *s)
+void haproxy_marks_write_no_retries(struct buf *out, const struct mesh_service *s)
 {
     write_condition(out, s, 0);
 }
 
-void haproxy_marks_withdrawn(struct buf *out, const struct mesh_service *s, uint32_t canary)
+void haproxy_marks_write_withdrawn(struct buf *out, const struct mesh_service *s, uint32_t canary)
 {
     write_condition(out, s, canary + 1);
 }
 
-void haproxy_marks_file(struct buf *out, const struct mesh *m)
+void haproxy_marks_write_file(struct buf *out, const struct mesh *m)
 {
     struct mesh_service *s;
 
@@ -47,17 +47,17 @@ static void write_map_command(struct buf *out, const struct mesh_service *s, uin
     buf_str(out, on ? " 1\n" : "\n");
 }
 
-void haproxy_marks_steps(struct buf *out, struct mesh_service *s)
+void haproxy_marks_write_commands(struct buf *out, struct mesh_service *s)
 {
-    struct mesh_service_stats *n = &s->stats;
-    uint32_t changed = n->withdrawn ^ n->applied_withdrawn;
+    struct mesh_service_stats *stats = &s->stats;
+    uint32_t changed = stats->withdrawn ^ stats->applied_withdrawn;
 
-    if (n->no_retries != n->applied_no_retries)
-        write_map_command(out, s, 0, n->no_retries);
+    if (stats->no_retries != stats->applied_no_retries)
+        write_map_command(out, s, 0, stats->no_retries);
     for (uint32_t i = 0; i < s->spec.traffic_n && changed; i++) {
         if (changed >> i & 1)
-            write_map_command(out, s, i + 1, n->withdrawn >> i & 1);
+            write_map_command(out, s, i + 1, stats->withdrawn >> i & 1);
     }
-    n->applied_no_retries = n->no_retries;
-    n->applied_withdrawn = n->withdrawn;
+    stats->applied_no_retries = stats->no_retries;
+    stats->applied_withdrawn = stats->withdrawn;
 }

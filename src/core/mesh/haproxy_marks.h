@@ -10,13 +10,13 @@
 
 /* These write an ACL condition: the service's retries are disabled, or its canary with this 0-based index is
  * withdrawn. */
-void haproxy_marks_no_retries(struct buf *out, const struct mesh_service *s);
-void haproxy_marks_withdrawn(struct buf *out, const struct mesh_service *s, uint32_t canary);
+void haproxy_marks_write_no_retries(struct buf *out, const struct mesh_service *s);
+void haproxy_marks_write_withdrawn(struct buf *out, const struct mesh_service *s, uint32_t canary);
 
 /* Writes the map file that matches the last written configuration. */
-void haproxy_marks_file(struct buf *out, const struct mesh *m);
+void haproxy_marks_write_file(struct buf *out, const struct mesh *m);
 
 /* Appends the runtime commands that update the map, and marks them as applied. */
-void haproxy_marks_steps(struct buf *out, struct mesh_service *s);
+void haproxy_marks_write_commands(struct buf *out, struct mesh_service *s);
 
 #endif

@@ -2,7 +2,7 @@
 
 #define EMPTY_CACHE ".never"
 
-#define CONTROL_LINES 4 /* a response with more Cache-Control headers is not stored */
+#define CACHE_CONTROL_MAX 4 /* a response with more Cache-Control headers is not stored */
 
 static bool has_stale(const struct mesh_service *s)
 {
@@ -20,15 +20,15 @@ static struct bytes cache_name(const struct mesh_service *s)
     return s->address;
 }
 
-static void write_cache(struct buf *out, struct bytes name, unsigned mb, unsigned most_s)
+static void write_cache(struct buf *out, struct bytes name, unsigned mb, unsigned max_age_s)
 {
     buf_printf(out,
                "cache " BYTES_FMT "\n  total-max-size %u\n  max-object-size %u\n  max-age %u\n"
                "  process-vary on\n",
-               BYTES_ARG(name), mb, mb << 16, most_s);
+               BYTES_ARG(name), mb, mb << 16, max_age_s);
 }
 
-void haproxy_stale_caches(struct buf *out, const struct mesh *m)
+void haproxy_stale_write_caches(struct buf *out, const struct mesh *m)
 {
     struct mesh_service *s;
     bool any = false;
@@ -37,7 +37,7 @@ void haproxy_stale_caches(struct buf *out, const struct mesh *m)
         if (!has_stale(s))
             continue;
         if (!any)
-            write_cache(out, bytes_str(EMPTY_CACHE), /* mb= */ 1, /* most_s= */ 1);
+            write_cache(out, bytes_str(EMPTY_CACHE), /* mb= */ 1, /* max_age_s= */ 1);
         any = true;
         write_cache(out, cache_name(s), HAPROXY_STALE_MB, stale_s(s));
     }
@@ -80,17 +80,18 @@ void haproxy_stale_caches(struct buf *out, const struct mesh *m)
     "  http-after-response set-header warning \"110 - \\\"Response is Stale\\\"\" if "             \
     "{ res.hdr(age) -m found } %s\n"
 
-void haproxy_stale_rules(struct buf *out, const struct mesh_service *s, const char *no_servers)
+void haproxy_stale_write_rules(struct buf *out, const struct mesh_service *s,
+                               const char *no_servers)
 {
     if (!has_stale(s))
         return;
     buf_printf(out, LOOKUP_RULES, no_servers, no_servers, no_servers, BYTES_ARG(cache_name(s)),
                no_servers, no_servers);
-    buf_printf(out, CACHEABLE_RULES, CONTROL_LINES);
-    for (int line = 1; line <= CONTROL_LINES; line++)
+    buf_printf(out, CACHEABLE_RULES, CACHE_CONTROL_MAX);
+    for (int line = 1; line <= CACHE_CONTROL_MAX; line++)
         buf_printf(out, SAVE, line, line);
     buf_printf(out, STORE, stale_s(s), BYTES_ARG(cache_name(s)));
-    for (int line = 1; line <= CONTROL_LINES; line++)
+    for (int line = 1; line <= CACHE_CONTROL_MAX; line++)
         buf_printf(out, RESTORE, line, line);
     buf_printf(out, MARK_STALE, no_servers, no_servers);
 }

@@ -16,7 +16,8 @@
 
 /* These write the cache sections, and the rules of a service's frontend. `no_servers` is the ACL condition that no
  * endpoint is available. They write nothing for services without `stale`. */
-void haproxy_stale_caches(struct buf *out, const struct mesh *m);
-void haproxy_stale_rules(struct buf *out, const struct mesh_service *s, const char *no_servers);
+void haproxy_stale_write_caches(struct buf *out, const struct mesh *m);
+void haproxy_stale_write_rules(struct buf *out, const struct mesh_service *s,
+                               const char *no_servers);
 
 #endif

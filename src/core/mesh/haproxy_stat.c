@@ -72,7 +72,8 @@ bool haproxy_stat_next(struct haproxy_stat *ret, const struct mesh_service *s, s
 
 /* ---- retries ---- */
 
-struct mesh_service *retries_next(struct buf *out, const struct mesh *m, struct mesh_service *after)
+struct mesh_service *retries_query_next(struct buf *out, const struct mesh *m,
+                                        struct mesh_service *after)
 {
     struct mesh_service *s =
         after ? TREE_NEXT(mesh_services, /* tree= */ NULL, after)
@@ -95,9 +96,9 @@ void retries_apply_stats(struct mesh_service *s, struct bytes response, uint32_t
         struct mesh_server *server = row.server;
 
         /* A lower count comes from a new worker, which starts at 0. */
-        if (row.failed > server->failed && !server->returned)
+        if (row.failed > server->failed && !server->recovered)
             steering_record_failures(s, &server->id, row.failed - server->failed, now_ms);
         server->failed = row.failed;
-        server->returned = false;
+        server->recovered = false;
     }
 }

@@ -24,8 +24,8 @@ bool haproxy_stat_next(struct haproxy_stat *ret, const struct mesh_service *s, s
 
 /* Finds the next service after `after` (NULL to start) with new retries, appends its `show stat` commands, and
  * clears its `retried` flag. Returns NULL at the end. */
-struct mesh_service *retries_next(struct buf *out, const struct mesh *m,
-                                  struct mesh_service *after);
+struct mesh_service *retries_query_next(struct buf *out, const struct mesh *m,
+                                        struct mesh_service *after);
 /* Records the new failures in HAProxy's CSV response. */
 void retries_apply_stats(struct mesh_service *s, struct bytes response, uint32_t now_ms);
 

@@ -13,9 +13,9 @@ static void add_server(struct buf *out, const struct mesh *m, const struct mesh_
 {
     haproxy_tls_load_ca(out, m, server);
     buf_str(out, "add server ");
-    haproxy_server_name(out, s, server);
+    haproxy_write_server_name(out, s, server);
     buf_byte(out, ' ');
-    haproxy_server_options(out, m, s, server);
+    haproxy_write_server_options(out, m, s, server);
     buf_printf(out, " weight %u maxconn %u" POOL "\n", (unsigned)server->weight,
                (unsigned)server->limit);
 }
@@ -24,7 +24,7 @@ static void set_state(struct buf *out, const struct mesh_service *s,
                       const struct mesh_server *server, const char *state)
 {
     buf_str(out, "set server ");
-    haproxy_server_name(out, s, server);
+    haproxy_write_server_name(out, s, server);
     buf_printf(out, " state %s\n", state);
 }
 
@@ -33,12 +33,12 @@ static void set_weight_and_limit(struct buf *out, const struct mesh_service *s,
 {
     if (server->weight != server->applied_weight) {
         buf_str(out, "set server ");
-        haproxy_server_name(out, s, server);
+        haproxy_write_server_name(out, s, server);
         buf_printf(out, " weight %u\n", (unsigned)server->weight);
     }
     if (server->limit != server->applied_limit) {
         buf_str(out, "set maxconn server ");
-        haproxy_server_name(out, s, server);
+        haproxy_write_server_name(out, s, server);
         buf_printf(out, " %u\n", (unsigned)server->limit);
     }
 }
@@ -68,7 +68,7 @@ static void enable_if_wanted(struct buf *out, const struct mesh *m, const struct
     server->applied_limit = server->limit;
 }
 
-void haproxy_steps(struct buf *out, struct mesh *m)
+void haproxy_steps_write(struct buf *out, struct mesh *m)
 {
     struct mesh_service *s;
 
@@ -85,9 +85,9 @@ void haproxy_steps(struct buf *out, struct mesh *m)
                 enable_if_wanted(out, m, s, &s->servers[i]);
             drain_if_unwanted(out, s, &s->servers[i]);
         }
-        haproxy_marks_steps(out, s);
+        haproxy_marks_write_commands(out, s);
     }
-    haproxy_ingress_steps(out, &m->ingress);
+    haproxy_ingress_write_commands(out, &m->ingress);
 }
 
 static bool has_departure(const struct mesh_service *s)
@@ -115,7 +115,7 @@ static void keep_serving(struct buf *out, const struct mesh_service *s, struct m
     server->applied = MESH_SERVER_READY; /* HAProxy may have it, so its departure must be tracked */
 }
 
-void haproxy_steps_before_reload(struct buf *out, struct mesh *m)
+void haproxy_steps_write_pre_reload(struct buf *out, struct mesh *m)
 {
     struct mesh_service *s;
 
@@ -147,7 +147,8 @@ static const struct mesh_server *next_draining_server(const struct mesh_service 
     return NULL;
 }
 
-bool haproxy_next_draining(struct buf *out, const struct mesh *m, struct haproxy_drain_cursor *at)
+bool haproxy_delete_next_draining(struct buf *out, const struct mesh *m,
+                                  struct haproxy_drain_cursor *at)
 {
     struct mesh_service *s =
         at->service ? at->service
@@ -161,7 +162,7 @@ bool haproxy_next_draining(struct buf *out, const struct mesh *m, struct haproxy
             continue;
         *at = (struct haproxy_drain_cursor){s, server->id};
         buf_str(out, "del server ");
-        haproxy_server_name(out, s, server);
+        haproxy_write_server_name(out, s, server);
         buf_byte(out, '\n');
         return true;
     }

@@ -7,20 +7,21 @@
 #include "core/mesh/mesh.h"
 
 /* Appends newline-terminated commands, and marks them as applied. Servers that are to be deleted are drained. */
-void haproxy_steps(struct buf *out, struct mesh *m);
+void haproxy_steps_write(struct buf *out, struct mesh *m);
 
 /* For the services that wait for a reload: HAProxy may have them from an earlier configuration, even from one that a
  * previous daemon wrote. Appends the commands that take departed servers out, and back in if they return. It adds no
  * server, and HAProxy refuses commands for servers that it lacks. */
-void haproxy_steps_before_reload(struct buf *out, struct mesh *m);
+void haproxy_steps_write_pre_reload(struct buf *out, struct mesh *m);
 
-/* The cursor of haproxy_next_draining(), zeroed at the start. That function appends the command that deletes the
+/* The cursor of haproxy_delete_next_draining(), zeroed at the start. That function appends the command that deletes the
  * next draining server, or returns false at the end. HAProxy refuses the command while the server has connections.
  * On success call mesh_server_deleted(), and otherwise retry later. */
 struct haproxy_drain_cursor {
     struct mesh_service *service;
     struct ulid server;
 };
-bool haproxy_next_draining(struct buf *out, const struct mesh *m, struct haproxy_drain_cursor *at);
+bool haproxy_delete_next_draining(struct buf *out, const struct mesh *m,
+                                  struct haproxy_drain_cursor *at);
 
 #endif

@@ -21,18 +21,18 @@
 
 /* ---- to other hosts ---- */
 
-void haproxy_tls_server(struct buf *out, const struct mesh *m, const struct mesh_service *s,
-                        const struct mesh_server *server)
+void haproxy_tls_write_server(struct buf *out, const struct mesh *m, const struct mesh_service *s,
+                              const struct mesh_server *server)
 {
     struct buf name = {0};
 
     if (!server->tls) {
         hostport_print(out, server->addr, server->port);
-        if (s->relay.len)
-            mesh_relay_server(out, &m->relay, s->relay);
+        if (s->relay_sni.len)
+            mesh_relay_write_server(out, &m->relay, s->relay_sni);
         return;
     }
-    mesh_identity_name(&name, &(struct mesh_identity){s->name, server->id, 0}, &server->node);
+    mesh_identity_write_name(&name, &(struct mesh_identity){s->name, server->id, 0}, &server->node);
     hostport_print(out, server->addr, PORT_MESH_TLS);
     buf_printf(out,
                " ssl crt " HOST_CERT " ca-file %s.crt verify required ssl-min-ver TLSv1.3 "
@@ -43,7 +43,7 @@ void haproxy_tls_server(struct buf *out, const struct mesh *m, const struct mesh
 
 void haproxy_tls_mark_ca_loaded(const struct mesh *m, const struct mesh_server *server)
 {
-    struct mesh_node *n = server->tls ? mesh_tls_node(&m->tls, &server->node) : NULL;
+    struct mesh_node *n = server->tls ? mesh_tls_find_node(&m->tls, &server->node) : NULL;
 
     if (n)
         n->loaded = true;
@@ -51,7 +51,7 @@ void haproxy_tls_mark_ca_loaded(const struct mesh *m, const struct mesh_server *
 
 void haproxy_tls_load_ca(struct buf *out, const struct mesh *m, const struct mesh_server *server)
 {
-    struct mesh_node *n = server->tls ? mesh_tls_node(&m->tls, &server->node) : NULL;
+    struct mesh_node *n = server->tls ? mesh_tls_find_node(&m->tls, &server->node) : NULL;
     struct ulid_text name = mesh_label(&server->node);
 
     if (!n || n->loaded)
@@ -64,7 +64,7 @@ void haproxy_tls_load_ca(struct buf *out, const struct mesh *m, const struct mes
 
 /* ---- from other hosts ---- */
 
-void haproxy_tls_listener(struct buf *out, const struct mesh *m)
+void haproxy_tls_write_listener(struct buf *out, const struct mesh *m)
 {
     struct mesh_node *n;
 
@@ -85,7 +85,7 @@ void haproxy_tls_listener(struct buf *out, const struct mesh *m)
             "  log-format \"" REFUSAL_MARK " %ci %ts %[ssl_c_i_dn(CN)] %[ssl_fc_sni]\"\n"
             "  error-log-format \"" REFUSAL_MARK " %ci -- - %[ssl_fc_sni] %[ssl_fc_err_str]\"\n"
             "  tcp-request content set-var(sess.id) ssl_fc_sni,lower,field(2,.)\n");
-    haproxy_access_inbound(out, m);
+    haproxy_access_write_inbound(out, m);
     buf_str(out, "  tcp-request content set-dst-port var(sess.id),map_str_int(" PORT_MAP ",0)\n"
                  "  default_backend .local\n" /* HAProxy 3.3 refuses the frontend's name */
                  "backend .local\n  mode tcp\n  server here ");
@@ -94,7 +94,7 @@ void haproxy_tls_listener(struct buf *out, const struct mesh *m)
 }
 
 /* Whether other hosts reach the server through this host's HAProxy. */
-static bool is_reached_here(const struct mesh *m, const struct mesh_server *server)
+static bool is_local_tls_target(const struct mesh *m, const struct mesh_server *server)
 {
     return m->tls.on && (server->wanted || server->in_transition) && !server->tunneled &&
            !ulid_is_zero(&server->node) && ulid_equal(&server->node, &m->tls.authority.node);
@@ -122,25 +122,25 @@ static void file_name(char ret[ULID_TEXT_LEN + 5], const struct ulid *id, const 
 
 static void add_ca_files(struct haproxy_files *f, struct mesh *m)
 {
-    struct buf all = {0}, one = {0};
+    struct buf all = {0}, pem = {0};
     struct mesh_node *n;
     char name[ULID_TEXT_LEN + 5];
 
     TREE_FOREACH (n, mesh_nodes, &m->tls.nodes) {
         buf_append(&all, n->certificate.data, n->certificate.len);
-        buf_append(&one, n->certificate.data, n->certificate.len);
+        buf_append(&pem, n->certificate.data, n->certificate.len);
         file_name(name, &n->id, ".crt");
-        haproxy_files_add(f, name, &one);
+        haproxy_files_add(f, name, &pem);
     }
     haproxy_files_add(f, PEER_CAS, &all);
     m->tls.cas_pending = m->tls.cas_need_reload = false;
     buf_deinit(&all);
-    buf_deinit(&one);
+    buf_deinit(&pem);
 }
 
 static void add_instance_files(struct haproxy_files *f, struct mesh *m, int64_t now_s)
 {
-    struct buf list = {0}, ports = {0}, one = {0};
+    struct buf list = {0}, ports = {0}, pem = {0};
     struct mesh_service *s;
     char name[ULID_TEXT_LEN + 5];
 
@@ -154,11 +154,11 @@ static void add_instance_files(struct haproxy_files *f, struct mesh *m, int64_t 
             struct mesh_server *server = &s->servers[i];
 
             server->cert_renew_s = 0;
-            if (!is_reached_here(m, server))
+            if (!is_local_tls_target(m, server))
                 continue;
             file_name(name, &server->id, ".pem");
-            server->cert_renew_s = issue_certificate(&one, m, s, server, now_s);
-            haproxy_files_add(f, name, &one);
+            server->cert_renew_s = issue_certificate(&pem, m, s, server, now_s);
+            haproxy_files_add(f, name, &pem);
             buf_printf(&list, "%s\n", name);
             buf_printf(&ports, "%s %u\n", mesh_label(&server->id).s, server->port);
         }
@@ -167,7 +167,7 @@ static void add_instance_files(struct haproxy_files *f, struct mesh *m, int64_t 
     haproxy_files_add(f, PORT_MAP, &ports);
     buf_deinit(&list);
     buf_deinit(&ports);
-    buf_deinit(&one);
+    buf_deinit(&pem);
 }
 
 static uint32_t count_max_files(const struct mesh *m)
@@ -184,28 +184,28 @@ static uint32_t count_max_files(const struct mesh *m)
     return ret;
 }
 
-uint32_t haproxy_tls_files(const struct haproxy_file **ret, struct mesh *m, int64_t now_s,
-                           struct arena *mem)
+uint32_t haproxy_tls_build_files(const struct haproxy_file **ret, struct mesh *m, int64_t now_s,
+                                 struct arena *mem)
 {
     struct haproxy_files f = {.mem = mem};
-    struct buf own = {0};
+    struct buf text = {0};
 
     f.list = arena_array(mem, count_max_files(m), sizeof(*f.list));
     *ret = f.list;
-    haproxy_marks_file(&own, m);
-    haproxy_files_add(&f, HAPROXY_MARKS, &own);
-    haproxy_hold_file(&own);
-    haproxy_files_add(&f, HAPROXY_HOLD, &own);
-    haproxy_ingress_files(&f, &m->ingress);
-    haproxy_https_files(&f, &m->https);
+    haproxy_marks_write_file(&text, m);
+    haproxy_files_add(&f, HAPROXY_MARKS, &text);
+    haproxy_hold_write_script(&text);
+    haproxy_files_add(&f, HAPROXY_HOLD, &text);
+    haproxy_ingress_add_files(&f, &m->ingress);
+    haproxy_https_add_files(&f, &m->https);
     if (m->tls.on) {
         add_ca_files(&f, m);
-        m->tls.host_until_s = issue_certificate(&own, m, /* s= */ NULL, /* server= */ NULL, now_s);
-        haproxy_files_add(&f, HOST_CERT, &own);
+        m->tls.host_renew_s = issue_certificate(&text, m, /* s= */ NULL, /* server= */ NULL, now_s);
+        haproxy_files_add(&f, HOST_CERT, &text);
         add_instance_files(&f, m, now_s);
     }
-    buf_deinit(&own);
-    return f.n + mesh_relay_files(f.list + f.n, &m->relay, now_s, mem);
+    buf_deinit(&text);
+    return f.n + mesh_relay_build_files(f.list + f.n, &m->relay, now_s, mem);
 }
 
 /* ---- commands ---- */
@@ -239,12 +239,12 @@ static int64_t expire_ports(struct buf *out, struct mesh_tls *t, const struct ul
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < t->departed_n; i++) {
-        const struct mesh_departed *one = &t->departed[i];
+        const struct mesh_departed *entry = &t->departed[i];
 
-        if (now_s >= one->until_s || (returning && ulid_equal(returning, &one->instance)))
-            buf_printf(out, "del map " PORT_MAP " %s\n", mesh_label(&one->instance).s);
+        if (now_s >= entry->until_s || (returning && ulid_equal(returning, &entry->instance)))
+            buf_printf(out, "del map " PORT_MAP " %s\n", mesh_label(&entry->instance).s);
         else
-            t->departed[kept++] = *one;
+            t->departed[kept++] = *entry;
     }
     t->departed_n = kept;
     return kept ? t->departed[0].until_s : INT64_MAX;
@@ -290,27 +290,27 @@ static bool is_access_enforced(const struct mesh_service *s)
     return s->loaded || !s->spec.allow_n;
 }
 
-int64_t haproxy_tls_steps(struct buf *out, struct mesh *m, int64_t now_s)
+int64_t haproxy_tls_write_commands(struct buf *out, struct mesh *m, int64_t now_s)
 {
     int64_t next_s = INT64_MAX;
     struct mesh_service *s;
-    struct buf own = {0};
+    struct buf text = {0};
 
     if (!m->tls.on)
         return next_s;
-    if (now_s >= m->tls.host_until_s) {
-        m->tls.host_until_s = issue_certificate(&own, m, /* s= */ NULL, /* server= */ NULL, now_s);
-        put_certificate(out, HOST_CERT, &own);
-        buf_deinit(&own);
+    if (now_s >= m->tls.host_renew_s) {
+        m->tls.host_renew_s = issue_certificate(&text, m, /* s= */ NULL, /* server= */ NULL, now_s);
+        put_certificate(out, HOST_CERT, &text);
+        buf_deinit(&text);
     }
     if (m->tls.cas_pending)
         put_peer_cas(out, m);
-    next_s = m->tls.host_until_s;
+    next_s = m->tls.host_renew_s;
     TREE_FOREACH (s, mesh_services, &m->services) {
         for (uint32_t i = 0; i < s->servers_n; i++) {
             struct mesh_server *server = &s->servers[i];
             bool here =
-                is_reached_here(m, server) && (server->cert_renew_s || is_access_enforced(s));
+                is_local_tls_target(m, server) && (server->cert_renew_s || is_access_enforced(s));
 
             if (here && now_s >= server->cert_renew_s)
                 install_instance_cert(out, m, s, server, now_s);

@@ -20,22 +20,22 @@
 #define HAPROXY_TLS_LINGER_S 10
 
 /* Writes the address and TLS options for connecting to this server. */
-void haproxy_tls_server(struct buf *out, const struct mesh *m, const struct mesh_service *s,
-                        const struct mesh_server *server);
+void haproxy_tls_write_server(struct buf *out, const struct mesh *m, const struct mesh_service *s,
+                              const struct mesh_server *server);
 /* Records that the configuration file loads the CA certificate of this server's host. */
 void haproxy_tls_mark_ca_loaded(const struct mesh *m, const struct mesh_server *server);
 /* Appends the runtime commands that load that CA certificate, unless it is loaded. */
 void haproxy_tls_load_ca(struct buf *out, const struct mesh *m, const struct mesh_server *server);
 
 /* Writes the frontend for other hosts. Call it before writing any server, because it resets the `loaded` flags. */
-void haproxy_tls_listener(struct buf *out, const struct mesh *m);
+void haproxy_tls_write_listener(struct buf *out, const struct mesh *m);
 
 /* Returns the files that the configuration refers to, allocated in `mem`, and marks them as applied. */
-uint32_t haproxy_tls_files(const struct haproxy_file **ret, struct mesh *m, int64_t now_s,
-                           struct arena *mem);
+uint32_t haproxy_tls_build_files(const struct haproxy_file **ret, struct mesh *m, int64_t now_s,
+                                 struct arena *mem);
 
 /* Appends the runtime commands that renew certificates, and that add or remove those of local instances. Returns the
  * wall-clock time at which to call it again, or INT64_MAX. */
-int64_t haproxy_tls_steps(struct buf *out, struct mesh *m, int64_t now_s);
+int64_t haproxy_tls_write_commands(struct buf *out, struct mesh *m, int64_t now_s);
 
 #endif

@@ -45,7 +45,7 @@ const char *haproxy_trace_format(const struct mesh_tracing *tracing)
     return tracing->on ? " %[var(txn.trace)] %[date(0,us)]" : "";
 }
 
-void haproxy_trace_rules(struct buf *out, const struct mesh_tracing *tracing)
+void haproxy_trace_write_rules(struct buf *out, const struct mesh_tracing *tracing)
 {
     if (!tracing->on) {
         buf_str(out, PROPAGATE);

@@ -17,6 +17,6 @@
 /* The end of the frontend's log-format. */
 const char *haproxy_trace_format(const struct mesh_tracing *tracing);
 /* The rules need the variable txn.at, the time at which the request arrived. */
-void haproxy_trace_rules(struct buf *out, const struct mesh_tracing *tracing);
+void haproxy_trace_write_rules(struct buf *out, const struct mesh_tracing *tracing);
 
 #endif

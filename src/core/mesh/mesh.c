@@ -156,7 +156,7 @@ static bool update_tls_flags(const struct mesh *m, struct mesh_service *s)
 
     for (uint32_t i = 0; i < s->servers_n; i++) {
         struct mesh_server *server = &s->servers[i];
-        const struct mesh_node *node = mesh_tls_node(&m->tls, &server->node);
+        const struct mesh_node *node = mesh_tls_find_node(&m->tls, &server->node);
         bool tls = m->tls.on && !server->tunneled &&
                    !ulid_equal(&server->node, &m->tls.authority.node) && node &&
                    !node->inbound_closed;
@@ -186,15 +186,15 @@ static void inherit_server_state(struct mesh_service *s, const struct mesh_servi
         if (listed)
             current = bsearch(&key, s->servers, listed, sizeof(key), compare_servers);
         if (current) {
-            current->number = old->number;
+            current->haproxy_id = old->haproxy_id;
             current->applied_weight = old->applied_weight;
             current->applied_limit = old->applied_limit;
             current->applied = old->applied;
             current->failed = old->failed;
             current->old_workers_open = old->old_workers_open;
             current->cert_renew_s = old->cert_renew_s;
-            current->returned =
-                old->returned ||
+            current->recovered =
+                old->recovered ||
                 (!old->wanted && (old->applied != MESH_SERVER_ABSENT || old->failed));
         }
         if (current &&
@@ -240,12 +240,12 @@ struct numbering {
     bool fixed; /* HAProxy may know it by this number */
 };
 
-static int compare_numbers(const void *a, const void *b)
+static int compare_haproxy_ids(const void *a, const void *b)
 {
     const struct numbering *x = a, *y = b;
 
-    if (x->server->number != y->server->number)
-        return x->server->number < y->server->number ? -1 : 1;
+    if (x->server->haproxy_id != y->server->haproxy_id)
+        return x->server->haproxy_id < y->server->haproxy_id ? -1 : 1;
     if (x->fixed != y->fixed)
         return x->fixed ? -1 : 1;
     return compare_servers(x->server, y->server);
@@ -253,7 +253,7 @@ static int compare_numbers(const void *a, const void *b)
 
 /* A server's HAProxy id is a hash of its ULID, so that all hosts have the same ring for `balance: hash`. HAProxy
  * refuses duplicate ids, so on a collision a new server takes the next free id. */
-static void number_servers(struct mesh_service *s)
+static void assign_haproxy_ids(struct mesh_service *s)
 {
     struct numbering *all = mem_alloc((s->servers_n + 1) * sizeof(*all));
     bool changed = false;
@@ -261,19 +261,19 @@ static void number_servers(struct mesh_service *s)
     for (uint32_t i = 0; i < s->servers_n; i++) {
         struct mesh_server *server = &s->servers[i];
 
-        all[i] = (struct numbering){server, server->number != 0};
-        if (!server->number)
-            server->number =
+        all[i] = (struct numbering){server, server->haproxy_id != 0};
+        if (!server->haproxy_id)
+            server->haproxy_id =
                 (uint32_t)(balancer_hash(server->id.b, sizeof(server->id.b)) % INT32_MAX) + 1;
         changed = changed || !all[i].fixed;
     }
     while (changed) {
         changed = false;
-        qsort(all, s->servers_n, sizeof(*all), compare_numbers);
+        qsort(all, s->servers_n, sizeof(*all), compare_haproxy_ids);
         for (uint32_t i = s->servers_n - 1; i > 0; i--) {
-            if (all[i].server->number != all[i - 1].server->number)
+            if (all[i].server->haproxy_id != all[i - 1].server->haproxy_id)
                 continue;
-            all[i].server->number = all[i].server->number % INT32_MAX + 1;
+            all[i].server->haproxy_id = all[i].server->haproxy_id % INT32_MAX + 1;
             changed = true;
         }
     }
@@ -340,14 +340,15 @@ static void copy_callers(struct mesh_service *s, const struct lookup_mesh *setti
 /* A canary that any host has withdrawn is withdrawn here too. */
 static void merge_withdrawals(struct mesh_service *s, const struct lookup_mesh *settings)
 {
-    struct mesh_service_stats *n = &s->stats;
-    size_t len = settings->why.len < sizeof(n->why) ? settings->why.len : sizeof(n->why) - 1;
+    struct mesh_service_stats *stats = &s->stats;
+    size_t len =
+        settings->why.len < sizeof(stats->why) ? settings->why.len : sizeof(stats->why) - 1;
 
-    n->withdrawn |= settings->withdrawn;
-    if (!settings->withdrawn || n->why[0] || !len)
+    stats->withdrawn |= settings->withdrawn;
+    if (!settings->withdrawn || stats->why[0] || !len)
         return;
-    memcpy(n->why, settings->why.data, len);
-    n->why[len] = '\0';
+    memcpy(stats->why, settings->why.data, len);
+    stats->why[len] = '\0';
 }
 
 static bool same_callers(const struct mesh_service *a, const struct mesh_service *b)
@@ -380,7 +381,7 @@ static void update_service(struct mesh *m, const struct lookup_service *entry,
 
     s->name = arena_bytes(&s->mem, entry->name);
     s->address = arena_bytes(&s->mem, settings->address);
-    s->relay = arena_bytes(&s->mem, settings->relay);
+    s->relay_sni = arena_bytes(&s->mem, settings->relay);
     copy_spec(s, &settings->spec);
     copy_callers(s, settings);
     const struct mesh_service *old = previous ? previous : &none;
@@ -389,11 +390,12 @@ static void update_service(struct mesh *m, const struct lookup_service *entry,
                              sizeof(*s->servers));
     inherit_server_state(s, old, list_endpoints(s, entry, s->servers));
     readmit_last_servers(s);
-    number_servers(s);
+    assign_haproxy_ids(s);
     (void)update_tls_flags(m, s);
-    s->held = settings->held;
-    bool same = same_spec(&s->spec, &old->spec) && same_callers(s, old) && s->held == old->held &&
-                bytes_equal(s->address, old->address) && bytes_equal(s->relay, old->relay);
+    s->scales_to_zero = settings->held;
+    bool same = same_spec(&s->spec, &old->spec) && same_callers(s, old) &&
+                s->scales_to_zero == old->scales_to_zero && bytes_equal(s->address, old->address) &&
+                bytes_equal(s->relay_sni, old->relay_sni);
 
     if (same && old->refusal.len)
         s->refusal = arena_bytes(&s->mem, old->refusal);
@@ -450,7 +452,7 @@ void mesh_apply_lookup(struct mesh *m, const struct effect_lookup *e)
         struct arena mem = {0};
         bool in_mesh = settings && bytes_equal(settings->service, entry.name);
 
-        entry.name = mesh_relay_service(entry.name, &mem);
+        entry.name = mesh_relay_escape_name(entry.name, &mem);
         if (in_mesh && (settings->relay.len || settings->gates_n)) {
             entry.endpoints = settings->gates;
             entry.endpoints_n = settings->gates_n;

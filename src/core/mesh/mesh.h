@@ -36,7 +36,7 @@ struct mesh_server {
     bool tunneled;       /* it has a private address: WireGuard encrypts in place of TLS */
     struct bytes addr;   /* in the service's arena */
     uint16_t port;
-    uint32_t number;      /* unique within the service */
+    uint32_t haproxy_id;  /* unique within the service */
     uint32_t base_weight; /* from the registry; usually LOOKUP_WEIGHT */
     uint32_t canary;      /* 1-based index into spec.traffic; 0: not a canary */
     bool wanted;          /* healthy according to the registry */
@@ -52,7 +52,7 @@ struct mesh_server {
 
     uint32_t error_ppm; /* moving average of the error rate */
     uint64_t failed;    /* the last value of HAProxy's failure counters (haproxy_stat.h) */
-    bool returned;      /* it became healthy again: ignore the failures counted so far */
+    bool recovered;     /* it became healthy again: ignore the failures counted so far */
     /* Latency estimate and ejection state (core/balance/endpoint_stats.h). */
     uint64_t latency, ejection;
     uint64_t busy_us;          /* sum of response times since the last steering_update() */
@@ -76,7 +76,7 @@ struct mesh_rollout {
         /* The desired version, and the last one before it that had enough requests to be a baseline. */
         previous;
     struct mesh_arm current, baseline;
-    bool fails;
+    bool failed;
 };
 
 /* Requests from one origin, as in struct mesh_traffic. */
@@ -94,7 +94,7 @@ struct mesh_service_stats {
     char why[MESH_INFO_WITHDRAWN_MAX + 1]; /* the reason for the last withdrawal, for users */
     uint64_t requests, errors;
     /* Requests from other services, and through the ingress. */
-    struct mesh_counters inside, outside;
+    struct mesh_counters internal, ingress;
     /* Lost log lines: in this window (they may still arrive), and in earlier ones. */
     uint64_t missing, unlogged;
     uint32_t log_seq; /* sequence number of the last log line */
@@ -105,23 +105,23 @@ struct mesh_service_stats {
     uint32_t p50_us, p95_us, p99_us; /* of the previous window; 0: no samples */
     uint64_t typical_us;             /* moving average of the latency of successful responses */
     uint64_t budget;                 /* the retry budget (core/balance/budget.h) */
-    uint32_t spent_ms;               /* when the budget was last exhausted */
+    uint32_t exhausted_ms;           /* when the budget was last exhausted */
     uint32_t saturated_ms;           /* when a request was last refused */
     uint32_t applied_withdrawn;      /* HAProxy's current values of `withdrawn` and `no_retries` */
     bool applied_no_retries;
-    bool no_retries;  /* the budget is exhausted: only connection failures are retried */
-    uint32_t used_ms; /* time of the last request, by the clock of steering.h */
-    bool retried;     /* a request was retried: HAProxy's counters show where it failed */
-    bool active;      /* recently used or changed, so steering_update() evaluates it */
-    bool saturated;   /* requests were recently refused for lack of a free endpoint */
-    bool panic;       /* more endpoints are failing than may be ejected */
+    bool no_retries;       /* the budget is exhausted: only connection failures are retried */
+    uint32_t last_used_ms; /* time of the last request, by the clock of steering.h */
+    bool retried;          /* a request was retried: HAProxy's counters show where it failed */
+    bool active;           /* recently used or changed, so steering_update() evaluates it */
+    bool saturated;        /* requests were recently refused for lack of a free endpoint */
+    bool panic;            /* more endpoints are failing than may be ejected */
 };
 
 struct mesh_service {
     TREE_ENTRY(mesh_service) by_name;
     struct bytes name, address; /* 127.77.x.y:PORT */
     /* For a service of another cluster: the SNI name to send to its servers, which are gateways. */
-    struct bytes relay;
+    struct bytes relay_sni;
     struct mesh_spec spec;
     struct pair *callers; /* maps each caller to the address that identifies it */
     uint32_t callers_n;
@@ -130,7 +130,7 @@ struct mesh_service {
     struct mesh_service_stats stats;
     uint32_t per_instance; /* concurrent requests that saturate an instance (lookup_mesh.at_once) */
     struct concurrency *concurrency; /* NULL while `per_instance` is 0 */
-    bool held;                       /* requests wait for an instance to start (haproxy_hold.h) */
+    bool scales_to_zero;             /* requests wait for an instance to start (haproxy_hold.h) */
     bool seen;                       /* updated since the current full snapshot began */
     bool configured;                 /* up to date in HAProxy's configuration file */
     bool loaded;                     /* the current worker has loaded that file */

@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-#define CALLER_CAS "relays.crt" /* the CA certificates of all clusters that may call */
-#define GATE       "gate"
+#define CALLER_CAS    "relays.crt" /* the CA certificates of all clusters that may call */
+#define GATEWAY_LABEL "gate"
 /* An abstract socket, because HAProxy's worker has no access to the directory of the other sockets. */
 #define SOCKET "abns@kith-relay-%s-" BYTES_FMT
 #define CURVES "X25519:P-256" /* see haproxy_tls.c */
@@ -46,18 +46,18 @@ bool mesh_relay_update(struct mesh_relay *r, const struct effect_mesh_relay *set
     r->encoded = text;
     r->on = effect_mesh_relay_decode(&r->settings, buf_bytes(&r->encoded), &r->mem, &err) == 0 &&
             r->settings.ways_n;
-    mesh_authority_open(&r->authority, &r->settings.cluster, &r->settings.secret);
+    mesh_authority_init(&r->authority, &r->settings.cluster, &r->settings.secret);
     return true;
 }
 
 bool mesh_relay_needs_renewal(const struct mesh_relay *r, int64_t now_s)
 {
-    return r->on && now_s >= r->until_s;
+    return r->on && now_s >= r->renew_at_s;
 }
 
 /* ---- names ---- */
 
-struct bytes mesh_relay_service(struct bytes name, struct arena *mem)
+struct bytes mesh_relay_escape_name(struct bytes name, struct arena *mem)
 {
     const uint8_t *at = name.len ? memchr(name.data, '@', name.len) : NULL;
 
@@ -73,7 +73,7 @@ struct bytes mesh_relay_service(struct bytes name, struct arena *mem)
 static void print_sni_suffix(struct buf *out, const struct ulid *to)
 {
     buf_byte(out, '.');
-    mesh_identity_name(out, &(struct mesh_identity){bytes_str(GATE), *to, 0}, to);
+    mesh_identity_write_name(out, &(struct mesh_identity){bytes_str(GATEWAY_LABEL), *to, 0}, to);
 }
 
 /* The name of the file with the remote cluster's CA certificate. */
@@ -104,7 +104,7 @@ static bool ends_with(struct bytes text, struct bytes end)
 
 /* ---- the configuration ---- */
 
-void mesh_relay_server(struct buf *out, const struct mesh_relay *r, struct bytes name)
+void mesh_relay_write_server(struct buf *out, const struct mesh_relay *r, struct bytes name)
 {
     struct arena mem = {0};
     struct buf end = {0};
@@ -227,7 +227,7 @@ static void write_gateways(struct buf *out, const struct relay_way *w)
                    i + 1, BYTES_ARG(w->gateways[i]));
 }
 
-void mesh_relay_config(struct buf *out, const struct mesh *m)
+void mesh_relay_write_config(struct buf *out, const struct mesh *m)
 {
     const struct mesh_relay *r = &m->relay;
 
@@ -247,7 +247,7 @@ static void add_ca_file(struct haproxy_files *f, const char *name, struct buf *a
 {
     struct buf one = {0};
 
-    mesh_authority_certificate(&one, row, cluster);
+    mesh_authority_write_cert(&one, row, cluster);
     buf_append(all, one.data, one.len);
     haproxy_files_add(f, name, &one);
     buf_deinit(&one);
@@ -258,16 +258,17 @@ uint32_t mesh_relay_max_files(const struct mesh_relay *r)
     return 2 + r->settings.ways_n;
 }
 
-uint32_t mesh_relay_files(struct haproxy_file *list, struct mesh_relay *r, int64_t now_s,
-                          struct arena *mem)
+uint32_t mesh_relay_build_files(struct haproxy_file *list, struct mesh_relay *r, int64_t now_s,
+                                struct arena *mem)
 {
-    struct mesh_identity identity = {bytes_str(GATE), r->settings.cluster, CERT_LIFETIME_S};
+    struct mesh_identity identity = {bytes_str(GATEWAY_LABEL), r->settings.cluster,
+                                     CERT_LIFETIME_S};
     struct haproxy_files f = {.list = list, .mem = mem};
     struct buf text = {0}, all = {0};
 
     if (!r->on)
         return 0;
-    r->until_s = mesh_identity_issue(&text, &identity, &r->authority, now_s);
+    r->renew_at_s = mesh_identity_issue(&text, &identity, &r->authority, now_s);
     haproxy_files_add(&f, MESH_RELAY_CERT, &text);
     for (uint32_t i = 0; i < r->settings.ways_n; i++) {
         const struct relay_way *w = &r->settings.ways[i];

@@ -28,7 +28,7 @@ struct mesh_relay {     /* Valid when zeroed: calls between clusters are disable
     struct buf encoded; /* `settings` in encoded form */
     struct effect_mesh_relay settings;
     struct mesh_authority authority;
-    int64_t until_s; /* when its certificates are to be renewed */
+    int64_t renew_at_s; /* when its certificates are to be renewed */
     bool on;
 };
 
@@ -38,19 +38,19 @@ bool mesh_relay_update(struct mesh_relay *r, const struct effect_mesh_relay *set
 
 /* The service's name in HAProxy, which does not allow '@'. It is replaced with ':', which local names never contain.
  * Returns `name` itself, or a copy in `mem`. */
-struct bytes mesh_relay_service(struct bytes name, struct arena *mem);
+struct bytes mesh_relay_escape_name(struct bytes name, struct arena *mem);
 
 /* Whether the certificate is due for renewal, which needs a reload. */
 bool mesh_relay_needs_renewal(const struct mesh_relay *r, int64_t now_s);
 
 /* Writes the TLS options of a server that is a gateway of this cluster. `name` is the SNI name. */
-void mesh_relay_server(struct buf *out, const struct mesh_relay *r, struct bytes name);
+void mesh_relay_write_server(struct buf *out, const struct mesh_relay *r, struct bytes name);
 /* Writes the gateway's frontends and backends, if this host is a gateway. */
-void mesh_relay_config(struct buf *out, const struct mesh *m);
-/* mesh_relay_files() lists the files that the configuration refers to, and returns their number. `list` needs
+void mesh_relay_write_config(struct buf *out, const struct mesh *m);
+/* mesh_relay_build_files() lists the files that the configuration refers to, and returns their number. `list` needs
  * mesh_relay_max_files() entries. */
 uint32_t mesh_relay_max_files(const struct mesh_relay *r);
-uint32_t mesh_relay_files(struct haproxy_file *list, struct mesh_relay *r, int64_t now_s,
-                          struct arena *mem);
+uint32_t mesh_relay_build_files(struct haproxy_file *list, struct mesh_relay *r, int64_t now_s,
+                                struct arena *mem);
 
 #endif

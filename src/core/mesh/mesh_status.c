@@ -13,15 +13,15 @@ void mesh_status_end_window(struct mesh *m)
     struct mesh_service *s;
 
     TREE_FOREACH (s, mesh_services, &m->services) {
-        struct mesh_service_stats *n = &s->stats;
+        struct mesh_service_stats *stats = &s->stats;
 
-        mesh_traffic_end_window(n);
-        n->p50_us = (uint32_t)histogram_quantile(&n->latencies, 500);
-        n->p95_us = (uint32_t)histogram_quantile(&n->latencies, 950);
-        n->p99_us = (uint32_t)histogram_quantile(&n->latencies, 990);
-        n->latencies = (struct histogram){0};
+        mesh_traffic_end_window(stats);
+        stats->p50_us = (uint32_t)histogram_quantile(&stats->latencies, 500);
+        stats->p95_us = (uint32_t)histogram_quantile(&stats->latencies, 950);
+        stats->p99_us = (uint32_t)histogram_quantile(&stats->latencies, 990);
+        stats->latencies = (struct histogram){0};
         canaries_decay(s);
-        rollouts_decay(&n->rollout);
+        rollouts_decay(&stats->rollout);
     }
 }
 
@@ -46,22 +46,22 @@ static void fill_endpoint(struct mesh_endpoint *ret, const struct mesh_server *s
 static void fill_service_info(struct mesh_info *ret, const struct mesh_service *s, uint32_t now_ms,
                               struct arena *mem)
 {
-    const struct mesh_service_stats *n = &s->stats;
+    const struct mesh_service_stats *stats = &s->stats;
     struct mesh_endpoint *list = arena_array(mem, s->servers_n, sizeof(*list));
 
     *ret = (struct mesh_info){
         .service = s->name,
         .address = s->address,
         .endpoints = list,
-        .requests = n->requests,
-        .errors = n->errors,
-        .p50_us = n->p50_us,
-        .p95_us = n->p95_us,
-        .p99_us = n->p99_us,
-        .panic = n->panic,
+        .requests = stats->requests,
+        .errors = stats->errors,
+        .p50_us = stats->p50_us,
+        .p95_us = stats->p95_us,
+        .p99_us = stats->p99_us,
+        .panic = stats->panic,
         .answers = s->loaded,
-        .withdrawn = bytes_str(n->why),
-        .withdrawn_trials = n->withdrawn,
+        .withdrawn = bytes_str(stats->why),
+        .withdrawn_trials = stats->withdrawn,
         .does_well = canaries_is_healthy(s),
     };
     if (s->per_instance) {
@@ -70,10 +70,10 @@ static void fill_service_info(struct mesh_info *ret, const struct mesh_service *
         ret->load = load.load;
         ret->load_ceiling = load.ceiling;
     }
-    if (n->rollout.fails) {
-        ret->bad_version = n->rollout.version;
-        ret->bad_requests = n->rollout.current.requests;
-        ret->bad_errors = n->rollout.current.errors;
+    if (stats->rollout.failed) {
+        ret->bad_version = stats->rollout.version;
+        ret->bad_requests = stats->rollout.current.requests;
+        ret->bad_errors = stats->rollout.current.errors;
     }
     for (uint32_t i = 0; i < s->servers_n && ret->endpoints_n < MESH_INFO_ENDPOINTS_MAX_ITEMS;
          i++) {
@@ -92,7 +92,7 @@ static struct mesh_info excluded_service_info(const struct mesh_service *s, stru
     return (struct mesh_info){.service = s->name,
                               .address = s->address,
                               .problem =
-                                  wire_text_make(mem, bytes_str(text), MESH_INFO_PROBLEM_MAX)};
+                                  wire_text_sanitize(mem, bytes_str(text), MESH_INFO_PROBLEM_MAX)};
 }
 
 static void list_traffic(struct mesh_status *status, const struct mesh *m, struct arena *mem)
@@ -107,23 +107,25 @@ static void list_traffic(struct mesh_status *status, const struct mesh *m, struc
     }
 }
 
-void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_trouble *trouble,
+void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_problems *problems,
                        uint32_t now_ms)
 {
     struct arena mem = {0};
     struct mesh_info *list = arena_array(&mem, MESH_STATUS_SERVICES_MAX_ITEMS, sizeof(*list));
     struct mesh_status status = {
         .services = list,
-        .goes_on = trouble->problem && trouble->still_running,
-        .certificates = wire_text_make(&mem, trouble->certificates, MESH_STATUS_CERTIFICATES_MAX),
-        .https = trouble->certificates.len && trouble->https,
-        .ingress = wire_text_make(&mem, trouble->ingress, MESH_STATUS_INGRESS_MAX),
-        .starting = trouble->starting,
+        .goes_on = problems->problem && problems->still_running,
+        .certificates =
+            wire_text_sanitize(&mem, problems->certificates, MESH_STATUS_CERTIFICATES_MAX),
+        .https = problems->certificates.len && problems->https,
+        .ingress = wire_text_sanitize(&mem, problems->ingress, MESH_STATUS_INGRESS_MAX),
+        .starting = problems->starting,
     };
     struct mesh_service *s;
 
-    if (trouble->problem)
-        status.problem = wire_text_make(&mem, bytes_str(trouble->problem), MESH_STATUS_PROBLEM_MAX);
+    if (problems->problem)
+        status.problem =
+            wire_text_sanitize(&mem, bytes_str(problems->problem), MESH_STATUS_PROBLEM_MAX);
     if (m->tls.port_in_use)
         status.entry = bytes_str(arena_printf(&mem,
                                               "another program uses port %u of " BYTES_FMT

@@ -7,7 +7,7 @@
 
 /* Computes the window's percentiles, and decays the counters of canaries and rollouts. */
 void mesh_status_end_window(struct mesh *m);
-struct mesh_trouble {
+struct mesh_problems {
     const char *problem;       /* HAProxy's error, or NULL */
     bool still_running;        /* HAProxy keeps running with its previous configuration */
     struct bytes certificates; /* the error about the ingress's certificates, or empty */
@@ -17,7 +17,7 @@ struct mesh_trouble {
 };
 
 /* Appends an encoded mesh_status. */
-void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_trouble *trouble,
+void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_problems *problems,
                        uint32_t now_ms);
 
 #endif

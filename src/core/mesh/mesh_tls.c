@@ -21,7 +21,7 @@ void mesh_tls_deinit(struct mesh_tls *t)
     keys_wipe(&t->authority, sizeof(t->authority));
 }
 
-struct mesh_node *mesh_tls_node(const struct mesh_tls *t, const struct ulid *id)
+struct mesh_node *mesh_tls_find_node(const struct mesh_tls *t, const struct ulid *id)
 {
     struct mesh_node key = {.id = *id};
 
@@ -32,7 +32,7 @@ struct mesh_node *mesh_tls_node(const struct mesh_tls *t, const struct ulid *id)
 static bool update_node(struct mesh_tls *t, const struct mesh_peer *p, const struct ulid *cluster,
                         uint32_t *ret_new)
 {
-    struct mesh_node *n = mesh_tls_node(t, &p->node);
+    struct mesh_node *n = mesh_tls_find_node(t, &p->node);
 
     if (n && keys_equal(&n->identity, &p->identity) && keys_equal(&n->key, &p->authority.key)) {
         n->seen = true;
@@ -52,7 +52,7 @@ static bool update_node(struct mesh_tls *t, const struct mesh_peer *p, const str
                             .key = p->authority.key,
                             .seen = true,
                             .inbound_closed = p->authority.shut};
-    mesh_authority_certificate(&n->certificate, &p->authority, &p->node);
+    mesh_authority_write_cert(&n->certificate, &p->authority, &p->node);
     TREE_INSERT(mesh_nodes, &t->nodes, n);
     *ret_new += !known;
     return known;
@@ -74,7 +74,7 @@ bool mesh_tls_update(struct mesh_tls *t, const struct effect_mesh_trust *e)
     uint32_t added = 0;
     size_t bytes = 0;
 
-    mesh_authority_open(&t->authority, &e->self, &e->secret);
+    mesh_authority_init(&t->authority, &e->self, &e->secret);
     changed = replace_text(&t->bind, e->bind) || changed;
     changed = replace_text(&t->local_addr, e->here) || changed;
     TREE_FOREACH (n, mesh_nodes, &t->nodes)

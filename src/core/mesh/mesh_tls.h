@@ -41,7 +41,7 @@ struct mesh_tls { /* valid when zeroed: no certificates, and no encryption */
     struct buf bind,
         local_addr; /* the listen address for other hosts; the address of local instances */
     struct mesh_nodes nodes;
-    int64_t host_until_s;           /* when this host's own certificate is to be renewed */
+    int64_t host_renew_s;           /* when this host's own certificate is to be renewed */
     struct mesh_departed *departed; /* instances whose ports HAProxy still has, oldest first */
     uint32_t departed_n;
 };
@@ -57,6 +57,6 @@ void mesh_tls_deinit(struct mesh_tls *t);
 bool mesh_tls_update(struct mesh_tls *t, const struct effect_mesh_trust *e);
 
 /* NULL if the host is not trusted. */
-struct mesh_node *mesh_tls_node(const struct mesh_tls *t, const struct ulid *id);
+struct mesh_node *mesh_tls_find_node(const struct mesh_tls *t, const struct ulid *id);
 
 #endif

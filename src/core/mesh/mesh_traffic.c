@@ -2,15 +2,15 @@
 
 static const uint32_t bounds_us[LATENCY_BUCKETS - 1] = {LATENCY_BOUNDS_US};
 
-void mesh_traffic_record(struct mesh_service_stats *n, const struct request *r, uint32_t lines)
+void mesh_traffic_record(struct mesh_service_stats *stats, const struct request *r, uint32_t lines)
 {
-    struct mesh_counters *c = r->origin == REQUEST_OUTSIDE ? &n->outside : &n->inside;
+    struct mesh_counters *c = r->origin == REQUEST_INGRESS ? &stats->ingress : &stats->internal;
     uint32_t class = r->status / 100, bucket = 0;
 
     if (r->origin == REQUEST_NO_ORIGIN)
         return;
-    n->missing += lines;
-    n->missing -= n->missing > 0;
+    stats->missing += lines;
+    stats->missing -= stats->missing > 0;
     c->responses[class < MESH_TRAFFIC_RESPONSES_MAX_ITEMS ? class : 0]++;
     c->errors += r->outcome == REQUEST_FAILED || r->outcome == REQUEST_REFUSED;
     c->retries += r->retries;
@@ -22,15 +22,15 @@ void mesh_traffic_record(struct mesh_service_stats *n, const struct request *r, 
     c->sum_us += r->latency_us;
 }
 
-void mesh_traffic_end_window(struct mesh_service_stats *n)
+void mesh_traffic_end_window(struct mesh_service_stats *stats)
 {
-    n->unlogged += n->missing;
-    n->missing = 0;
+    stats->unlogged += stats->missing;
+    stats->missing = 0;
 }
 
 static uint32_t list_origin(struct mesh_traffic *ret, const struct mesh_service *s, bool ingress)
 {
-    const struct mesh_counters *c = ingress ? &s->stats.outside : &s->stats.inside;
+    const struct mesh_counters *c = ingress ? &s->stats.ingress : &s->stats.internal;
     uint64_t unlogged = ingress ? 0 : s->stats.unlogged, any = unlogged;
 
     for (uint32_t i = 0; i < MESH_TRAFFIC_RESPONSES_MAX_ITEMS; i++)

@@ -4,9 +4,9 @@
 #include "core/mesh/requests.h"
 
 /* `lines` is 1 plus the log lines missing before this one, or 0 for a late line that was counted as missing. */
-void mesh_traffic_record(struct mesh_service_stats *n, const struct request *r, uint32_t lines);
+void mesh_traffic_record(struct mesh_service_stats *stats, const struct request *r, uint32_t lines);
 /* Lines that are still missing count as lost. */
-void mesh_traffic_end_window(struct mesh_service_stats *n);
+void mesh_traffic_end_window(struct mesh_service_stats *stats);
 /* Fills in one item for each origin that has had requests, and returns their number. They borrow from `s`. */
 uint32_t mesh_traffic_list(struct mesh_traffic ret[2], const struct mesh_service *s);
 

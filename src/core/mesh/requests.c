@@ -61,7 +61,7 @@ static enum request_origin origin_of(struct bytes caller)
 {
     if (!caller.len)
         return REQUEST_NO_ORIGIN;
-    return bytes_starts(caller, bytes_str("_in")) ? REQUEST_OUTSIDE : REQUEST_INSIDE;
+    return bytes_starts(caller, bytes_str("_in")) ? REQUEST_INGRESS : REQUEST_INTERNAL;
 }
 
 /* Parses a log line of the ingress: see haproxy_ingress.c. */
@@ -82,7 +82,7 @@ int request_read(struct request *ret, struct bytes line)
     struct bytes service = next_word(&line), backend = next_word(&line);
     struct bytes server = next_word(&line), code = next_word(&line);
     struct bytes state = next_word(&line), retries = next_word(&line), latency = next_word(&line);
-    struct bytes unit = next_word(&line), queued = next_word(&line), number = next_word(&line);
+    struct bytes unit = next_word(&line), queued = next_word(&line), seq = next_word(&line);
     struct bytes caller = next_word(&line);
     bool forwarded = bytes_starts(backend, bytes_str(".again."));
     uint32_t status = 0, queued_ms = 0;
@@ -110,7 +110,7 @@ int request_read(struct request *ret, struct bytes line)
     ret->outcome = classify_outcome(state, status, !ulid_is_zero(&ret->server));
     ret->endpoint_5xx =
         ret->outcome == REQUEST_FAILED && status >= SERVER_ERRORS && state.data[0] == '-';
-    if (!read_number(number, &ret->log_seq))
+    if (!read_number(seq, &ret->log_seq))
         ret->log_seq = 0;
     ret->timed = read_number(latency, &ret->latency_us);
     if (bytes_equal_str(unit, "ms"))

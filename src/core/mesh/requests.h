@@ -11,8 +11,8 @@
 
 enum request_origin {
     REQUEST_NO_ORIGIN, /* the line announces a held request, or has an older format */
-    REQUEST_INSIDE,
-    REQUEST_OUTSIDE, /* through the ingress */
+    REQUEST_INTERNAL,
+    REQUEST_INGRESS, /* through the ingress */
 };
 
 enum request_outcome {

@@ -12,7 +12,7 @@
 #define DEADBAND_DIVISOR 8u /* weight changes of up to 1/N are ignored */
 
 #define LOST_LINES_MAX      256u
-#define REPEAT_MS           200u
+#define DUPLICATE_WINDOW_MS 200u
 #define LIMIT_SAMPLES       16u /* responses per evaluation of a limit */
 #define LIMIT_MIN_IN_FLIGHT 8u  /* no overload with fewer requests in flight */
 #define LATENCY_SAMPLES     64u /* responses in the moving average of the latency */
@@ -48,32 +48,32 @@ static void record_response(struct mesh_server *server, const struct request *r,
 
 /* Returns how many requests a log line represents, since lines are lost in bursts. It tolerates lines from an old
  * worker, which has other sequence numbers, and reordering between threads. */
-static uint32_t lines_since(struct mesh_service_stats *n, uint32_t number)
+static uint32_t lines_since(struct mesh_service_stats *stats, uint32_t seq)
 {
-    uint32_t ahead = number - n->log_seq, behind = n->log_seq - number;
-    bool known = n->log_seq && number;
+    uint32_t ahead = seq - stats->log_seq, behind = stats->log_seq - seq;
+    bool known = stats->log_seq && seq;
 
     if (known && behind < LOST_LINES_MAX)
         return 0; /* already counted as lost */
-    n->log_seq = number ? number : n->log_seq;
+    stats->log_seq = seq ? seq : stats->log_seq;
     return known && ahead < LOST_LINES_MAX ? ahead : 1;
 }
 
 /* After a failed connect, a service's frontend logs the request but may close the connection without a response. The
  * ingress then logs the same request, and either line can arrive first. True for the second of such a pair. */
-static bool is_repeated(struct mesh_service_stats *n, const struct request *r, uint32_t now_ms)
+static bool is_repeated(struct mesh_service_stats *stats, const struct request *r, uint32_t now_ms)
 {
-    bool unconnected = r->origin == REQUEST_OUTSIDE && r->outcome == REQUEST_FAILED &&
+    bool unconnected = r->origin == REQUEST_INGRESS && r->outcome == REQUEST_FAILED &&
                        r->state.len > 1 && r->state.data[1] == 'C';
 
     if (!r->unanswered && !unconnected)
         return false;
-    if (now_ms - n->unpaired_ms > REPEAT_MS)
-        n->unpaired = 0;
-    bool repeated = r->unanswered ? n->unpaired > 0 : n->unpaired < 0;
+    if (now_ms - stats->unpaired_ms > DUPLICATE_WINDOW_MS)
+        stats->unpaired = 0;
+    bool repeated = r->unanswered ? stats->unpaired > 0 : stats->unpaired < 0;
 
-    n->unpaired += r->unanswered ? -1 : 1;
-    n->unpaired_ms = now_ms;
+    stats->unpaired += r->unanswered ? -1 : 1;
+    stats->unpaired_ms = now_ms;
     return repeated;
 }
 
@@ -87,39 +87,40 @@ void steering_record(struct mesh *m, const struct request *r, uint32_t now_ms)
     canaries_record(s, r);
     if (served_by && served_by != s) {
         served_by->stats.active = true;
-        served_by->stats.used_ms = now_ms;
+        served_by->stats.last_used_ms = now_ms;
     }
-    struct mesh_service_stats *n = &s->stats;
-    uint32_t lines = lines_since(n, r->log_seq);
+    struct mesh_service_stats *stats = &s->stats;
+    uint32_t lines = lines_since(stats, r->log_seq);
 
-    mesh_traffic_record(n, r, lines);
-    n->requests += lines;
-    n->errors += r->outcome == REQUEST_FAILED || r->outcome == REQUEST_REFUSED;
-    n->retried = n->retried || r->retries > 0;
-    n->budget = budget_after_request(n->budget, now_ms);
+    mesh_traffic_record(stats, r, lines);
+    stats->requests += lines;
+    stats->errors += r->outcome == REQUEST_FAILED || r->outcome == REQUEST_REFUSED;
+    stats->retried = stats->retried || r->retries > 0;
+    stats->budget = budget_add_request(stats->budget, now_ms);
     for (uint32_t i = 0; i < r->retries; i++) {
-        if (budget_take(&n->budget, now_ms))
+        if (budget_take(&stats->budget, now_ms))
             continue;
-        n->no_retries = true;
-        n->spent_ms = now_ms;
+        stats->no_retries = true;
+        stats->exhausted_ms = now_ms;
     }
-    n->used_ms = now_ms;
-    n->active = true;
+    stats->last_used_ms = now_ms;
+    stats->active = true;
     if (r->outcome == REQUEST_REFUSED) {
-        n->saturated = true;
-        n->saturated_ms = now_ms;
+        stats->saturated = true;
+        stats->saturated_ms = now_ms;
     }
     if (r->timed)
-        histogram_add(&n->latencies, r->latency_us);
+        histogram_add(&stats->latencies, r->latency_us);
     if (r->timed && r->outcome == REQUEST_GOOD)
-        n->typical_us = n->typical_us ? n->typical_us - n->typical_us / LATENCY_SAMPLES +
-                                            r->latency_us / LATENCY_SAMPLES
-                                      : r->latency_us;
+        stats->typical_us = stats->typical_us
+                                ? stats->typical_us - stats->typical_us / LATENCY_SAMPLES +
+                                      r->latency_us / LATENCY_SAMPLES
+                                : r->latency_us;
     if (!server)
         return;
     record_response(server, r, now_ms);
     if (served_by == s)
-        rollouts_record(&n->rollout, &server->version, r);
+        rollouts_record(&stats->rollout, &server->version, r);
 }
 
 void steering_record_failures(struct mesh_service *s, const struct ulid *id, uint64_t times,
@@ -146,7 +147,7 @@ static bool is_slow(const struct mesh_service *s, const struct mesh_server *serv
 
 static struct group_totals sum_group(const struct mesh_service *s, uint32_t canary, uint32_t now_ms)
 {
-    struct group_totals all = {0};
+    struct group_totals totals = {0};
 
     for (uint32_t i = 0; i < s->servers_n; i++) {
         const struct mesh_server *server = &s->servers[i];
@@ -155,22 +156,22 @@ static struct group_totals sum_group(const struct mesh_service *s, uint32_t cana
             continue;
         bool ejected = breaker_is_open(server->ejection, now_ms);
 
-        all.wanted++;
-        all.ejected += ejected;
-        all.slow += !ejected && is_slow(s, server, now_ms);
-        all.error_ppm_sum += server->error_ppm;
+        totals.wanted++;
+        totals.ejected += ejected;
+        totals.slow += !ejected && is_slow(s, server, now_ms);
+        totals.error_ppm_sum += server->error_ppm;
     }
-    return all;
+    return totals;
 }
 
-static uint32_t max_ejected(const struct group_totals *all)
+static uint32_t max_ejected(const struct group_totals *totals)
 {
-    return all->wanted / EJECT_DIVISOR ? all->wanted / EJECT_DIVISOR : all->wanted > 1;
+    return totals->wanted / EJECT_DIVISOR ? totals->wanted / EJECT_DIVISOR : totals->wanted > 1;
 }
 
-static bool is_panic(const struct group_totals *all)
+static bool is_panic(const struct group_totals *totals)
 {
-    return all->ejected > max_ejected(all);
+    return totals->ejected > max_ejected(totals);
 }
 
 /* ---- weights ---- */
@@ -183,20 +184,20 @@ static uint32_t clamp_to(uint64_t value, uint32_t min, uint32_t max)
 /* The weight is inversely proportional to the latency estimate. An unused endpoint's estimate decays, so the weight
  * is capped at twice the typical one. Otherwise it would get all requests until its first response. */
 static uint32_t latency_weight(const struct mesh_service *s, const struct mesh_server *server,
-                               const struct group_totals *all, uint32_t now_ms)
+                               const struct group_totals *totals, uint32_t now_ms)
 {
     uint64_t typical_us = s->stats.typical_us,
              estimate_us = ewma_current_us(server->latency, now_ms);
 
     if (!typical_us || !server->latency)
         return MESH_WEIGHT_MAX / 2;
-    if (is_slow(s, server, now_ms) && all->slow + all->ejected <= max_ejected(all))
+    if (is_slow(s, server, now_ms) && totals->slow + totals->ejected <= max_ejected(totals))
         return 0;
     return clamp_to(MESH_WEIGHT_MAX / 2 * typical_us / (estimate_us + 1), 1, MESH_WEIGHT_MAX);
 }
 
 static uint32_t weight_of(const struct mesh_service *s, const struct mesh_server *server,
-                          const struct group_totals *all, uint32_t now_ms)
+                          const struct group_totals *totals, uint32_t now_ms)
 {
     uint32_t base = clamp_to(server->base_weight, 0, MESH_WEIGHT_MAX);
     uint64_t weight = 0;
@@ -204,7 +205,7 @@ static uint32_t weight_of(const struct mesh_service *s, const struct mesh_server
     switch (s->spec.balance) {
     case BALANCING_ADAPTIVE:
     case BALANCING_RESPONSE_TIME:
-        weight = latency_weight(s, server, all, now_ms);
+        weight = latency_weight(s, server, totals, now_ms);
         if (!weight || !base)
             return 0;
         /* Errors never reduce the weight to 0: an endpoint needs requests to recover. */
@@ -288,11 +289,11 @@ static void expire_limit(struct mesh_server *server, uint32_t now_ms)
 
 /* ---- the periodic update ---- */
 
-static void eject_if_outlier(struct mesh_server *server, const struct group_totals *all,
+static void eject_if_outlier(struct mesh_server *server, const struct group_totals *totals,
                              uint32_t now_ms)
 {
-    if (all->wanted < 2 || breaker_is_open(server->ejection, now_ms) ||
-        server->error_ppm < OUTLIER_MARGIN_PPM + 2 * all->error_ppm_sum / all->wanted)
+    if (totals->wanted < 2 || breaker_is_open(server->ejection, now_ms) ||
+        server->error_ppm < OUTLIER_MARGIN_PPM + 2 * totals->error_ppm_sum / totals->wanted)
         return;
     for (int i = 0; i < BREAKER_ERRORS; i++)
         server->ejection = breaker_add_result(server->ejection, now_ms, /* good= */ false);
@@ -301,8 +302,8 @@ static void eject_if_outlier(struct mesh_server *server, const struct group_tota
 
 static void update_group(struct mesh_service *s, uint32_t canary, uint32_t now_ms)
 {
-    struct group_totals all = sum_group(s, canary, now_ms);
-    bool panic = is_panic(&all);
+    struct group_totals totals = sum_group(s, canary, now_ms);
+    bool panic = is_panic(&totals);
 
     s->stats.panic = s->stats.panic || panic;
     for (uint32_t i = 0; i < s->servers_n; i++) {
@@ -310,9 +311,9 @@ static void update_group(struct mesh_service *s, uint32_t canary, uint32_t now_m
 
         if (!server->wanted || server->canary != canary)
             continue;
-        eject_if_outlier(server, &all, now_ms);
+        eject_if_outlier(server, &totals, now_ms);
         bool ejected = !panic && breaker_is_open(server->ejection, now_ms);
-        uint32_t weight = ejected ? 0 : weight_of(s, server, &all, now_ms);
+        uint32_t weight = ejected ? 0 : weight_of(s, server, &totals, now_ms);
 
         if (is_significant_change(weight, server->weight))
             server->weight = weight;
@@ -342,7 +343,7 @@ static void update_service(struct mesh_service *s, uint32_t now_ms, uint32_t ela
         s->servers[i].busy_us = 0;
     canaries_evaluate(s);
     rollouts_evaluate(&s->stats.rollout);
-    s->stats.active = now_ms - s->stats.used_ms < STEERING_IDLE_MS;
+    s->stats.active = now_ms - s->stats.last_used_ms < STEERING_IDLE_MS;
 }
 
 bool steering_update(struct mesh *m, uint32_t now_ms, uint32_t elapsed_ms)
@@ -353,12 +354,12 @@ bool steering_update(struct mesh *m, uint32_t now_ms, uint32_t elapsed_ms)
     TREE_FOREACH (s, mesh_services, &m->services) {
         if (!s->stats.active)
             continue;
-        struct mesh_service_stats *n = &s->stats;
+        struct mesh_service_stats *stats = &s->stats;
 
-        if (n->no_retries && now_ms - n->spent_ms >= STEERING_NO_RETRIES_MS)
-            n->no_retries = false;
-        if (n->saturated && now_ms - n->saturated_ms >= STEERING_SATURATED_MS)
-            n->saturated = false;
+        if (stats->no_retries && now_ms - stats->exhausted_ms >= STEERING_NO_RETRIES_MS)
+            stats->no_retries = false;
+        if (stats->saturated && now_ms - stats->saturated_ms >= STEERING_SATURATED_MS)
+            stats->saturated = false;
         update_service(s, now_ms, elapsed_ms);
         active = active || s->stats.active;
     }

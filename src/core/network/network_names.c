@@ -15,7 +15,8 @@ int network_names_compare(const void *a, const void *b)
     return order ? order : (x->address > y->address) - (x->address < y->address);
 }
 
-const struct plan_container *network_names_container(const struct network_plan *p, uint32_t address)
+const struct plan_container *network_names_find_container(const struct network_plan *p,
+                                                          uint32_t address)
 {
     for (uint32_t i = 0; i < p->containers_n; i++) {
         if (p->containers[i].address == address)
@@ -25,7 +26,7 @@ const struct plan_container *network_names_container(const struct network_plan *
 }
 
 /* An empty name stands for all names of the scope. */
-static struct name_span span_of(const struct network_plan *p, uint32_t scope, struct bytes name)
+static struct name_span find_span(const struct network_plan *p, uint32_t scope, struct bytes name)
 {
     struct plan_name key = {.scope = scope, .name = name};
     uint32_t from = 0, to = p->names_n;
@@ -49,9 +50,9 @@ struct name_span network_names_find(const struct network_plan *p,
 {
     if (!name.len)
         return (struct name_span){0};
-    struct name_span links = span_of(p, client->address, name);
+    struct name_span links = find_span(p, client->address, name);
 
-    return links.n ? links : span_of(p, client->group, name);
+    return links.n ? links : find_span(p, client->group, name);
 }
 
 uint32_t network_names_address(const struct plan_container *client, const struct plan_name *name)
@@ -62,7 +63,7 @@ uint32_t network_names_address(const struct plan_container *client, const struct
 struct bytes network_names_reverse(const struct network_plan *p,
                                    const struct plan_container *client, uint32_t address)
 {
-    struct name_span all = span_of(p, client->group, (struct bytes){0});
+    struct name_span all = find_span(p, client->group, (struct bytes){0});
 
     for (uint32_t i = 0; i < all.n; i++) {
         if (all.names[i].address == address && all.names[i].kind == PLAN_NAME_KIND_CONTAINER)
@@ -74,16 +75,16 @@ struct bytes network_names_reverse(const struct network_plan *p,
 static void write_scope(struct buf *out, const struct network_plan *p,
                         const struct plan_container *client, uint32_t scope, size_t max_bytes)
 {
-    struct name_span all = span_of(p, scope, (struct bytes){0});
+    struct name_span all = find_span(p, scope, (struct bytes){0});
 
     for (uint32_t i = 0; i < all.n; i++) {
-        const struct plan_name *one = &all.names[i];
-        bool hidden = scope == client->group && span_of(p, client->address, one->name).n;
+        const struct plan_name *entry = &all.names[i];
+        bool hidden = scope == client->group && find_span(p, client->address, entry->name).n;
 
-        if (one->kind == PLAN_NAME_KIND_SERVICE && !hidden &&
-            out->len + sizeof(struct ipv4_text) + one->name.len + 1 <= max_bytes)
-            buf_printf(out, "%s " BYTES_FMT "\n", ipv4_text(network_names_address(client, one)).s,
-                       BYTES_ARG(one->name));
+        if (entry->kind == PLAN_NAME_KIND_SERVICE && !hidden &&
+            out->len + sizeof(struct ipv4_text) + entry->name.len + 1 <= max_bytes)
+            buf_printf(out, "%s " BYTES_FMT "\n", ipv4_text(network_names_address(client, entry)).s,
+                       BYTES_ARG(entry->name));
     }
 }
 

@@ -18,8 +18,8 @@ struct name_span {
 int network_names_compare(const void *a, const void *b);
 
 /* NULL: this host has no container with this address. */
-const struct plan_container *network_names_container(const struct network_plan *p,
-                                                     uint32_t address);
+const struct plan_container *network_names_find_container(const struct network_plan *p,
+                                                          uint32_t address);
 
 /* The entries for a name in lower case. Links of the container hide other names. */
 struct name_span network_names_find(const struct network_plan *p,

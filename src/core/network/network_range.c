@@ -51,7 +51,7 @@ bool ipv4_parse(uint32_t *ret, struct bytes text)
     return at == text.len;
 }
 
-bool ipv4_listed(const uint32_t *list, uint32_t n, uint32_t address)
+bool ipv4_is_listed(const uint32_t *list, uint32_t n, uint32_t address)
 {
     uint32_t from = 0, to = n;
 

@@ -36,7 +36,7 @@ static inline uint32_t ipv4_mask(uint32_t bits)
 }
 
 /* Binary search in an ascending list. */
-bool ipv4_listed(const uint32_t *list, uint32_t n, uint32_t address);
+bool ipv4_is_listed(const uint32_t *list, uint32_t n, uint32_t address);
 void ipv4_sort(uint32_t *list, uint32_t n);
 
 /* The order of network_plan.ports. */
@@ -55,36 +55,37 @@ static inline bool range_has(struct network_range r, uint32_t address)
     return (address & ipv4_mask(r.bits)) == r.base;
 }
 
-static inline uint32_t range_services(struct network_range r) /* the number of service addresses */
+static inline uint32_t
+range_service_count(struct network_range r) /* the number of service addresses */
 {
     return 1u << (30 - r.bits);
 }
 
-static inline uint32_t range_blocks(struct network_range r)
+static inline uint32_t range_block_count(struct network_range r)
 {
-    return 3 * range_services(r) / 256;
+    return 3 * range_service_count(r) / 256;
 }
 
-static inline uint32_t range_service(struct network_range r, uint32_t index)
+static inline uint32_t range_service_address(struct network_range r, uint32_t index)
 {
-    return r.base + 3 * range_services(r) + index;
+    return r.base + 3 * range_service_count(r) + index;
 }
 
 static inline uint32_t range_resolver(struct network_range r)
 {
-    return range_service(r, 53);
+    return range_service_address(r, 53);
 }
 
 /* Containers reach the mesh at this address, with the number of a service as the port. */
 static inline uint32_t range_mesh(struct network_range r)
 {
-    return range_service(r, 54);
+    return range_service_address(r, 54);
 }
 
 /* Whether a service may have this index. Some programs reject addresses that end in 0 or 255. */
 static inline bool range_is_service_index(struct network_range r, uint32_t index)
 {
-    return index < range_services(r) && index != 53 && index != 54 && index % 256 != 0 &&
+    return index < range_service_count(r) && index != 53 && index != 54 && index % 256 != 0 &&
            index % 256 != 255;
 }
 
@@ -100,8 +101,8 @@ static inline uint32_t block_gateway(uint32_t address)
 
 static inline bool range_is_container(struct network_range r, uint32_t address)
 {
-    return range_has(r, address) && address < range_service(r, 0) && address % 256 >= BLOCK_FIRST &&
-           address % 256 <= BLOCK_LAST;
+    return range_has(r, address) && address < range_service_address(r, 0) &&
+           address % 256 >= BLOCK_FIRST && address % 256 <= BLOCK_LAST;
 }
 
 #endif

@@ -51,11 +51,11 @@ const char *published_text_read(struct published_port *ret, struct bytes text)
     rest = found ? rest : text;
     if (!read_range(take_last(&rest, ':', &found), &ret->inside, &ret->more))
         return "the container's port must be a number from 1 to 65535, or a range";
-    struct bytes outside = take_last(&rest, ':', &has_address);
+    struct bytes host_ports = take_last(&rest, ':', &has_address);
 
-    if (outside.len && !read_range(outside, &ret->port, &more))
+    if (host_ports.len && !read_range(host_ports, &ret->port, &more))
         return "the host's port must be a number from 1 to 65535, or a range";
-    if (outside.len && more != ret->more)
+    if (host_ports.len && more != ret->more)
         return "the two ranges have different lengths";
     if (has_address && !ipv4_parse(&address, rest))
         return "ports are published on IPv4 addresses only";

@@ -318,31 +318,31 @@ static void write_pick_chain(struct buf *out, const struct ruleset_element *e)
 struct writer {
     struct buf *out;
     bool adds;
-    uint32_t open; /* the set of the unfinished command; SETS: none */
+    uint32_t open_set; /* the set of the unfinished command; SETS: none */
 };
 
 static void finish_command(struct writer *w)
 {
-    if (w->open != SETS)
+    if (w->open_set != SETS)
         buf_str(w->out, " }\n");
-    w->open = SETS;
+    w->open_set = SETS;
 }
 
 static void write_element(struct writer *w, const struct ruleset_element *e)
 {
-    if (w->open != e->set)
+    if (w->open_set != e->set)
         finish_command(w);
     if (is_chain(e->set)) { /* an unused chain is harmless, so chains are never deleted */
         if (w->adds)
             write_pick_chain(w->out, e);
         return;
     }
-    if (w->open == SETS)
+    if (w->open_set == SETS)
         buf_printf(w->out, "%s element " TABLE " %s { ", w->adds ? "add" : "delete",
                    sets[e->set].name);
     else
         buf_str(w->out, ", ");
-    w->open = e->set;
+    w->open_set = e->set;
     write_tuple(w->out, sets[e->set].key, e->key);
     if (!w->adds || !sets[e->set].value)
         return;
@@ -377,7 +377,7 @@ void ruleset_write_change(struct buf *out, const struct ruleset *from, const str
 static void write_variables(struct buf *out, const struct ruleset *r)
 {
     buf_printf(out, "define range = %s/%u\n", ipv4_text(r->range.base).s, r->range.bits);
-    buf_printf(out, "define services = %s/%u\n", ipv4_text(range_service(r->range, 0)).s,
+    buf_printf(out, "define services = %s/%u\n", ipv4_text(range_service_address(r->range, 0)).s,
                r->range.bits + 2u);
     buf_printf(out, "define resolver = %s\n", ipv4_text(range_resolver(r->range)).s);
     buf_printf(out, "define mesh = %s\n", ipv4_text(range_mesh(r->range)).s);
@@ -406,8 +406,8 @@ static void write_chains(struct buf *out)
     }
 }
 
-void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes *closed,
-                   uint32_t closed_n, bool recreate)
+void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes *no_forward,
+                   uint32_t no_forward_n, bool recreate)
 {
     write_variables(out, r);
     buf_str(out, "add table " TABLE "\n");
@@ -419,12 +419,12 @@ void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes 
         buf_printf(out, "flush %s " TABLE " %s\n", sets[set].value ? "map" : "set", sets[set].name);
     }
     write_chains(out);
-    for (uint32_t i = 0; i < closed_n; i++) {
+    for (uint32_t i = 0; i < no_forward_n; i++) {
         /* nft cannot quote these two characters. */
-        if (closed[i].len && !memchr(closed[i].data, '"', closed[i].len) &&
-            !memchr(closed[i].data, '*', closed[i].len))
+        if (no_forward[i].len && !memchr(no_forward[i].data, '"', no_forward[i].len) &&
+            !memchr(no_forward[i].data, '*', no_forward[i].len))
             buf_printf(out, "add element " TABLE " closed { \"" BYTES_FMT "\" }\n",
-                       BYTES_ARG(closed[i]));
+                       BYTES_ARG(no_forward[i]));
     }
     write_missing(out, r, &(struct ruleset){0}, /* adds= */ true);
 }

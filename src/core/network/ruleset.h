@@ -36,8 +36,8 @@ void ruleset_deinit(struct ruleset *r);
 /* Writes the transaction that replaces the whole table. `no_forward` are the interfaces that did not forward packets
  * before Kith turned forwarding on. With `recreate` the table is deleted first, which also removes definitions of
  * other versions, but may fail connections that are being made at that moment. */
-void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes *closed,
-                   uint32_t closed_n, bool recreate);
+void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes *no_forward,
+                   uint32_t no_forward_n, bool recreate);
 
 /* Writes the transaction that turns `from` into `to`; nothing if they are equal. Range and block must be the same. */
 void ruleset_write_change(struct buf *out, const struct ruleset *from, const struct ruleset *to);

@@ -22,7 +22,7 @@ static void add_counter(struct info *info, struct counter *list, struct bytes na
     list[info->counters_n++] = (struct counter){.name = name, .value = (int64_t)value};
 }
 
-void info_count(struct info_state *stats, enum wire_lane lane, size_t bytes)
+void info_count_frame(struct info_state *stats, enum wire_lane lane, size_t bytes)
 {
     if ((size_t)lane >= POST_LANES)
         return;
@@ -108,17 +108,17 @@ void info_reply_all(struct info_state *stats, const struct gossip *gossip,
         .cluster = t->post->cluster,
         .version = stats->version,
         .incarnation = state_incarnation(t->state),
-        .members_alive = (uint32_t)members_alive(members),
+        .members_alive = (uint32_t)members_alive_count(members),
         .members_known = (uint32_t)members_count(members),
         .uptime_ms = (uint64_t)((t->now_us - stats->started_us) / KITH_MS),
         .rows = state_count(t->state),
         .digest = state_digest(t->state),
-        .clock_ahead = state_clock_ahead(t->state),
+        .clock_ahead = state_is_clock_ahead(t->state),
         .clock_off_ms = state_clock_skew(t->state) / KITH_MS,
     };
     add_machine_counters(&info, stats, t, &mem);
-    gossip_counters(gossip, &info, &mem);
-    control_counters(control, t, &info, &mem);
+    gossip_add_counters(gossip, &info, &mem);
+    control_add_counters(control, t, &info, &mem);
     add_traffic(&info, stats, t, counted, &mem);
 
     struct buf payload = {0};

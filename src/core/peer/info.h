@@ -27,7 +27,7 @@ struct info_state {
 };
 
 /* Counts a received frame. */
-void info_count(struct info_state *stats, enum wire_lane lane, size_t bytes);
+void info_count_frame(struct info_state *stats, enum wire_lane lane, size_t bytes);
 
 /* Handles get_info and ping. Returns false for other message kinds. */
 bool info_receive(struct info_state *stats, struct turn *t, const struct incoming *in);

@@ -5,16 +5,16 @@
 #include <assert.h>
 
 /* The effects that wait for one store token, in a list sorted by token. They are released and freed together. */
-struct waiting {
+struct wait_group {
     uint64_t token;
     struct effects effects;
-    struct waiting *next;
+    struct wait_group *next;
 };
 
 struct outbox {
-    struct waiting *first;
-    struct waiting *last;
-    uint64_t stored;
+    struct wait_group *first;
+    struct wait_group *last;
+    uint64_t stored_token;
     size_t count;
     uint64_t dropped;
 };
@@ -24,7 +24,7 @@ struct outbox *outbox_new(void)
     return mem_alloc(sizeof(struct outbox));
 }
 
-static void waiting_free(struct waiting *w)
+static void free_group(struct wait_group *w)
 {
     effects_deinit(&w->effects);
     mem_free(w);
@@ -33,9 +33,9 @@ static void waiting_free(struct waiting *w)
 void outbox_free(struct outbox *o)
 {
     while (o->first) {
-        struct waiting *w = o->first;
+        struct wait_group *w = o->first;
         o->first = w->next;
-        waiting_free(w);
+        free_group(w);
     }
     mem_free(o);
 }
@@ -47,13 +47,13 @@ static bool may_be_dropped(enum effect_kind kind)
 }
 
 /* Finds or inserts the entry for this token. */
-static struct waiting *find_or_add_waiting(struct outbox *o, uint64_t token)
+static struct wait_group *find_or_add_group(struct outbox *o, uint64_t token)
 {
-    struct waiting **at = &o->first;
+    struct wait_group **at = &o->first;
     while (*at && (*at)->token < token)
         at = &(*at)->next;
     if (!*at || (*at)->token != token) {
-        struct waiting *w = mem_alloc(sizeof(*w));
+        struct wait_group *w = mem_alloc(sizeof(*w));
         w->token = token;
         w->next = *at;
         *at = w;
@@ -69,8 +69,8 @@ static void hold_effect(struct outbox *o, const struct effect *effect)
         o->dropped++;
         return;
     }
-    struct waiting *w =
-        o->last && o->last->token == effect->wait ? o->last : find_or_add_waiting(o, effect->wait);
+    struct wait_group *w =
+        o->last && o->last->token == effect->wait ? o->last : find_or_add_group(o, effect->wait);
     effects_add(&w->effects, effect);
     o->count++;
 }
@@ -80,7 +80,7 @@ void outbox_submit(struct outbox *o, struct effects *from, struct effects *ret)
     size_t due = 0;
     for (size_t i = 0; i < from->count; i++) {
         const struct effect *effect = &from->items[i];
-        if (effect->wait <= o->stored)
+        if (effect->wait <= o->stored_token)
             from->items[due++] = *effect;
         else
             hold_effect(o, effect);
@@ -92,41 +92,41 @@ void outbox_submit(struct outbox *o, struct effects *from, struct effects *ret)
         effects_move(ret, from);
 }
 
-void outbox_stored(struct outbox *o, uint64_t token, struct effects *ret)
+void outbox_on_stored(struct outbox *o, uint64_t token, struct effects *ret)
 {
-    assert(token >= o->stored);
-    o->stored = token;
+    assert(token >= o->stored_token);
+    o->stored_token = token;
     while (o->first && o->first->token <= token) {
-        struct waiting *w = o->first;
+        struct wait_group *w = o->first;
         o->count -= w->effects.count;
         effects_move(ret, &w->effects);
         o->first = w->next;
         if (!o->first)
             o->last = NULL;
-        waiting_free(w);
+        free_group(w);
     }
 }
 
-void outbox_failed(struct outbox *o, uint64_t token, uint64_t later)
+void outbox_on_store_failed(struct outbox *o, uint64_t token, uint64_t retry_token)
 {
-    struct waiting **at = &o->first;
-    struct waiting *before = NULL;
+    struct wait_group **at = &o->first;
+    struct wait_group *before = NULL;
     while (*at && (*at)->token < token) {
         before = *at;
         at = &(*at)->next;
     }
-    struct waiting *failed = *at;
+    struct wait_group *failed = *at;
     *at = NULL;
     o->last = before;
     while (failed) {
-        struct waiting *w = failed;
+        struct wait_group *w = failed;
         failed = w->next;
         for (size_t i = 0; i < w->effects.count; i++) {
             struct effect deferred = w->effects.items[i];
-            deferred.wait = later;
-            effects_add(&find_or_add_waiting(o, later)->effects, &deferred);
+            deferred.wait = retry_token;
+            effects_add(&find_or_add_group(o, retry_token)->effects, &deferred);
         }
-        waiting_free(w);
+        free_group(w);
     }
 }
 

@@ -23,10 +23,10 @@ void outbox_free(struct outbox *o);
 void outbox_submit(struct outbox *o, struct effects *from, struct effects *ret);
 
 /* Batches up to `token` are on disk: moves the effects that waited for them to `ret`, in order. */
-void outbox_stored(struct outbox *o, uint64_t token, struct effects *ret);
+void outbox_on_stored(struct outbox *o, uint64_t token, struct effects *ret);
 
 /* Batches from `token` on have failed: their effects now wait for the batch `retry_token`. */
-void outbox_failed(struct outbox *o, uint64_t token, uint64_t later);
+void outbox_on_store_failed(struct outbox *o, uint64_t token, uint64_t retry_token);
 
 size_t outbox_count(const struct outbox *o);
 uint64_t outbox_dropped(const struct outbox *o);

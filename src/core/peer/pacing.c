@@ -46,26 +46,26 @@ static void continue_surge(struct pacing *p, bool changing, kith_time now_us)
 {
     if (now_us >= p->resumable_until_us)
         return;
-    p->surge_until_us = now_us + PACING_SURGE_LINGER + PACING_LAG_FACTOR * p->overload_us;
+    p->surge_until_us = now_us + PACING_SURGE_LINGER + PACING_LAG_FACTOR * p->lag_us;
     if (changing)
         p->changing_until_us = p->surge_until_us;
 }
 
-void pacing_add(struct pacing *p, struct paced_row row, size_t members, kith_time now_us)
+void pacing_add_row(struct pacing *p, struct paced_row row, size_t members, kith_time now_us)
 {
     static const struct token_rate normal_rate = {PACING_SURGE_ROWS, PACING_SURGE_ROWS};
 
-    if (row.own && !p->has_own)
-        p->own_since_us = now_us;
-    p->has_own = p->has_own || row.own;
+    if (row.own && !p->has_unsent)
+        p->unsent_since_us = now_us;
+    p->has_unsent = p->has_unsent || row.own;
     p->urgent = p->urgent || row.member_changed || (row.own && !row.routine);
     p->must_store = p->must_store || !row.routine;
     if (!row.start_related || members < PACING_SURGE_MEMBERS)
         return;
     if (!token_bucket_take(&p->rows, normal_rate, now_us, 1, /* reserve_permille= */ 0) ||
-        now_us < p->backlog_until_us || p->overload_us > 0) {
+        now_us < p->backlog_until_us || p->lag_us > 0) {
         p->resumable_until_us = now_us + PACING_RESUME_WINDOW;
-        p->interval_us = kith_time_min((kith_time)members * PACING_PER_MEMBER, PACING_BACKLOG_MAX);
+        p->max_wait_us = kith_time_min((kith_time)members * PACING_PER_MEMBER, PACING_BACKLOG_MAX);
     }
     continue_surge(p, row.own || !row.routine, now_us);
 }
@@ -96,28 +96,28 @@ void pacing_set_urgent(struct pacing *p)
 
 static kith_time push_due_us(const struct pacing *p)
 {
-    kith_time due_us = kith_time_min(p->own_since_us + PACING_MAX, p->changing_until_us);
+    kith_time due_us = kith_time_min(p->unsent_since_us + PACING_MAX, p->changing_until_us);
 
     return kith_time_min(due_us > p->backlog_until_us ? due_us : p->backlog_until_us,
-                         p->own_since_us + p->interval_us);
+                         p->unsent_since_us + p->max_wait_us);
 }
 
 static kith_time store_due_us(const struct pacing *p)
 {
-    return kith_time_min(p->stored_us + kith_time_min(p->interval_us, PACING_STORE_MAX),
+    return kith_time_min(p->stored_us + kith_time_min(p->max_wait_us, PACING_STORE_MAX),
                          p->surge_until_us);
 }
 
 enum pacing_action pacing_decide(struct pacing *p, bool unstored, kith_time now_us)
 {
-    bool push = p->urgent || now_us >= (p->has_own ? push_due_us(p) : store_due_us(p));
+    bool push = p->urgent || now_us >= (p->has_unsent ? push_due_us(p) : store_due_us(p));
     bool store = push || p->must_store || (unstored && now_us >= store_due_us(p));
 
     if (store && unstored)
         p->stored_us = now_us;
-    p->has_own = p->has_own && !push;
+    p->has_unsent = p->has_unsent && !push;
     p->urgent = p->must_store = false;
-    kith_time due_us = kith_time_min(p->has_own ? push_due_us(p) : KITH_NEVER,
+    kith_time due_us = kith_time_min(p->has_unsent ? push_due_us(p) : KITH_NEVER,
                                      unstored && !store ? store_due_us(p) : KITH_NEVER);
 
     p->due_us = due_us == KITH_NEVER ? 0 : due_us;

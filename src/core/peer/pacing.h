@@ -37,14 +37,14 @@
 
 struct pacing { /* valid when zeroed */
     struct token_bucket rows;
-    kith_time surge_until_us, resumable_until_us, interval_us;
+    kith_time surge_until_us, resumable_until_us, max_wait_us;
     kith_time changing_until_us; /* until then this host is likely to write more rows */
     kith_time backlog_until_us;
-    kith_time overload_us;  /* gossip_overload(); the caller keeps it current */
-    kith_time stored_us;    /* time of the last batch */
-    kith_time own_since_us; /* time of this host's oldest unsent row */
-    kith_time due_us;       /* when the wait ends; 0: nothing waits */
-    bool has_own, must_store, urgent;
+    kith_time lag_us;          /* gossip_overload_us(); the caller keeps it current */
+    kith_time stored_us;       /* time of the last batch */
+    kith_time unsent_since_us; /* time of this host's oldest unsent row */
+    kith_time due_us;          /* when the wait ends; 0: nothing waits */
+    bool has_unsent, must_store, urgent;
 };
 
 struct paced_row {
@@ -60,7 +60,7 @@ enum pacing_action { PACING_WAIT, PACING_STORE, PACING_PUSH_AND_STORE };
 struct paced_row pacing_classify(const struct row *row);
 
 /* Records a changed row. `members` is the number of live members. */
-void pacing_add(struct pacing *p, struct paced_row row, size_t members, kith_time now_us);
+void pacing_add_row(struct pacing *p, struct paced_row row, size_t members, kith_time now_us);
 /* Call it while many announced broadcasts are missing. It prolongs a recent surge, and keeps this host's rows
  * waiting. */
 void pacing_record_backlog(struct pacing *p, kith_time now_us);

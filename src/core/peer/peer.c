@@ -45,16 +45,16 @@ struct peer {
     struct gossip *gossip;
     struct control *control;
     struct outbox *outbox;
-    struct contents *shared; /* borrowed; may be NULL */
-    struct effects step;     /* the current step's effects, before the outbox */
+    struct contents *shared;     /* borrowed; may be NULL */
+    struct effects step_effects; /* the current step's effects, before the outbox */
     struct buf name, version;
     struct termination termination;
     struct info_state info;
     struct store_watch disk;
     struct pacing pacing;
-    kith_time state_at_us; /* next deadline of `state` and `members`, monotonic */
-    bool resetting;        /* about to restart with an empty state; handles only disk events */
-    bool backing_up;       /* the backup before that reset is in progress */
+    kith_time state_deadline_us; /* next deadline of `state` and `members`, monotonic */
+    bool resetting;  /* about to restart with an empty state; handles only disk events */
+    bool backing_up; /* the backup before that reset is in progress */
 };
 
 /* Rows that the parts write in response to other rows settle in a few rounds. More rounds mean that two parts undo
@@ -106,7 +106,7 @@ void peer_free(struct peer *p)
         state_free(p->state);
         outbox_free(p->outbox);
     }
-    effects_deinit(&p->step);
+    effects_deinit(&p->step_effects);
     buf_deinit(&p->name);
     buf_deinit(&p->version);
     mem_free(p);
@@ -133,7 +133,7 @@ const struct members *peer_members(const struct peer *p)
 }
 
 /* Builds the context that every part gets for this event. */
-static struct turn peer_turn(struct peer *p, const struct event *event)
+static struct turn make_turn(struct peer *p, const struct event *event)
 {
     return (struct turn){
         .now_us = event->now_us,
@@ -144,9 +144,9 @@ static struct turn peer_turn(struct peer *p, const struct event *event)
         .state = p->state,
         .journal = p->journal,
         .loads = p->loads,
-        .out = &p->step,
+        .out = &p->step_effects,
         .post = &p->post,
-        .ring = p->gossip ? gossip_ring(p->gossip) : NULL,
+        .ring = p->gossip ? gossip_ring_keys(p->gossip) : NULL,
         .first_start = p->gossip ? gossip_first_start(p->gossip) : NULL,
     };
 }
@@ -182,10 +182,10 @@ static void load_stored_state(struct peer *p, const struct event *event)
 {
     const struct event_start *s = &event->start;
 
-    state_clock(p->state, event->wall_us, event->now_us);
+    state_begin_step(p->state, event->wall_us, event->now_us);
     for (size_t i = 0; i < s->records_n; i++) {
         if (state_load(p->state, s->records[i]) != 0)
-            effect_log(&p->step, LOG_WARN_, "a stored row is unreadable and was skipped");
+            effect_log(&p->step_effects, LOG_WARN_, "a stored row is unreadable and was skipped");
     }
     for (size_t i = 0; i < s->locals_n; i++) {
         state_load_collected(p->state, s->locals[i].name, s->locals[i].value);
@@ -196,7 +196,7 @@ static void load_stored_state(struct peer *p, const struct event *event)
         struct member before;
         const struct row *row = state_first(p->state, tables[i], (struct bytes){0});
         for (; row; row = state_next(p->state, row, (struct bytes){0}))
-            members_changed(p->members, row, event->wall_us, &before);
+            members_apply_row(p->members, row, event->wall_us, &before);
     }
     members_finish_load(p->members, event->wall_us);
 }
@@ -235,7 +235,7 @@ static void peer_start(struct peer *p, const struct event *event)
                     bytes_of(&incarnation, sizeof(incarnation)));
     if (!s->insecure)
         owners_start(p->state, s->sign_secret);
-    struct turn t = peer_turn(p, event);
+    struct turn t = make_turn(p, event);
     control_note_previous_run(p->control, &s->node);
     gossip_start(p->gossip, &t, s);
     control_start(p->control, &t, s);
@@ -273,7 +273,7 @@ static bool receive_gossip(struct peer *p, struct turn *t, const struct incoming
     if (!gossip_receive(p->gossip, t, in))
         return false;
     if (gossip_pending_response(p->gossip, &ack, &changed))
-        control_confirm(p->control, t, in, &ack, WIRE_CHANGED, changed);
+        control_respond_after_ack(p->control, t, in, &ack, WIRE_CHANGED, changed);
     return true;
 }
 
@@ -282,7 +282,7 @@ static void handle_frame(struct peer *p, struct turn *t, const struct event_fram
     struct frame frame;
     struct wire_error err;
     if (e->socket == SOCKET_GATEWAY) {
-        control_from_remote(p->control, t, e);
+        control_on_bridge_frame(p->control, t, e);
         return;
     }
     if (frame_unpack(&frame, e->frame, &p->post.cluster, &err) != 0) {
@@ -298,10 +298,10 @@ static void handle_frame(struct peer *p, struct turn *t, const struct event_fram
         control_record_refusal(p->control, t, &in);
         return;
     }
-    info_count(&p->info, frame.envelope.lane, e->frame.len);
-    if (!control_admit(p->control, t, &in))
+    info_count_frame(&p->info, frame.envelope.lane, e->frame.len);
+    if (!control_authorize(p->control, t, &in))
         return;
-    bool known = store_watch_refuses(&p->disk, t, &in) ||
+    bool known = store_watch_refuse_write(&p->disk, t, &in) ||
                  stream_gate_receive(p->members, t, &in, e) || receive_gossip(p, t, &in) ||
                  sync_receive(p->sync, t, &in) || control_receive(p->control, t, &in) ||
                  handle_leave(p, t, &in) || info_receive(&p->info, t, &in);
@@ -313,28 +313,28 @@ static void handle_frame(struct peer *p, struct turn *t, const struct event_fram
 
 static void handle_stored(struct peer *p, struct turn *t, uint64_t token, struct effects *ret)
 {
-    state_stored(p->state, token);
-    outbox_stored(p->outbox, token, ret);
-    store_watch_stored(&p->disk, t);
+    state_on_stored(p->state, token);
+    outbox_on_stored(p->outbox, token, ret);
+    store_watch_on_stored(&p->disk, t);
 }
 
 static void handle_store_failed(struct peer *p, struct turn *t, uint64_t token)
 {
-    state_store_failed(p->state, token);
-    outbox_failed(p->outbox, token, state_token(p->state));
+    state_on_store_failed(p->state, token);
+    outbox_on_store_failed(p->outbox, token, state_token(p->state));
     p->info.store_failures++;
-    store_watch_failed(&p->disk, t);
+    store_watch_on_failed(&p->disk, t);
 }
 
-static void handle_stop(struct peer *p, struct turn *t, bool leave, kith_time back_us)
+static void handle_stop(struct peer *p, struct turn *t, bool leave, kith_time downtime_us)
 {
     control_stop(p->control, t);
-    if (!leave && (back_us == 0 || members_alive(p->members) <= 1)) {
+    if (!leave && (downtime_us == 0 || members_alive_count(p->members) <= 1)) {
         termination_stop(&p->termination); /* nothing to announce, or no peer to receive it */
         return;
     }
     if (!leave) {
-        termination_pause(&p->termination, t->now_us, back_us);
+        termination_pause(&p->termination, t->now_us, downtime_us);
         return;
     }
     p->termination.leave = true;
@@ -344,43 +344,43 @@ static void handle_stop(struct peer *p, struct turn *t, bool leave, kith_time ba
 
 static void run_timers(struct peer *p, struct turn *t)
 {
-    gossip_time(p->gossip, t);
-    sync_time(p->sync, t);
-    restore_time(p->restore, t, sync_has_caught_up(p->sync));
-    control_time(p->control, t);
-    state_time(p->state);
+    gossip_on_time(p->gossip, t);
+    sync_on_timer(p->sync, t);
+    restore_on_timer(p->restore, t, sync_has_caught_up(p->sync));
+    control_on_timer(p->control, t);
+    state_on_timer(p->state);
 }
 
 /* The load report also signals a stalled disk to the other hosts. */
 static void handle_sample(struct peer *p, struct turn *t, struct event_sample sample)
 {
-    store_watch_sample(&p->disk, t);
+    store_watch_on_sample(&p->disk, t);
     if (store_watch_is_stalled(&p->disk))
         sample.memory_permille = LOADS_STALLED;
-    gossip_sample(p->gossip, t, &sample);
-    p->pacing.overload_us = gossip_overload(p->gossip);
-    control_sample(p->control, t);
+    gossip_on_sample(p->gossip, t, &sample);
+    p->pacing.lag_us = gossip_overload_us(p->gossip);
+    control_on_sample(p->control, t);
 }
 
 static void handle_link(struct peer *p, struct turn *t, const struct event_link *link)
 {
-    gossip_link(p->gossip, t, link);
-    control_link(p->control, link);
+    gossip_on_link(p->gossip, t, link);
+    control_on_link(p->control, link);
 }
 
 /* Dispatches the results of file operations on this host. */
 static void handle_file_result(struct peer *p, struct turn *t, const struct event *event)
 {
     if (event->kind == EVENT_LOG_READ)
-        control_log_read(p->control, t, &event->log_read);
+        control_on_log_read(p->control, t, &event->log_read);
     else if (event->kind == EVENT_SIZED)
-        control_sized(p->control, t, &event->sized);
+        control_on_disk_usage(p->control, t, &event->sized);
     else if (event->kind == EVENT_ZONE_READ)
-        control_zone_read(p->control, t, &event->zone_read);
+        control_on_timezone(p->control, t, &event->zone_read);
     else if (event->kind == EVENT_HISTORY_READ)
-        control_history_read(p->control, t, &event->history_read);
+        control_on_history_read(p->control, t, &event->history_read);
     else
-        control_audited(p->control, t, &event->audited);
+        control_on_audit_result(p->control, t, &event->audited);
 }
 
 static void run_event(struct peer *p, struct turn *t, const struct event *e, struct effects *ret)
@@ -405,27 +405,27 @@ static void run_event(struct peer *p, struct turn *t, const struct event *e, str
         handle_link(p, t, &e->link);
         break;
     case EVENT_CLAIMED:
-        control_claimed(p->control, t, &e->claimed);
+        control_on_ports_reserved(p->control, t, &e->claimed);
         break;
     case EVENT_STARTED:
-        control_started(p->control, t, &e->started);
+        control_on_started(p->control, t, &e->started);
         break;
     case EVENT_EXITED:
-        control_exited(p->control, t, &e->exited);
+        control_on_exited(p->control, t, &e->exited);
         break;
     case EVENT_CHECKED:
-        control_checked(p->control, t, &e->checked);
-        gossip_checked(p->gossip, t, &e->checked);
+        control_on_check_result(p->control, t, &e->checked);
+        gossip_on_check_result(p->gossip, t, &e->checked);
         break;
     case EVENT_SAMPLE:
         handle_sample(p, t, e->sample);
         break;
     case EVENT_MESH:
-        control_mesh(p->control, t, e->mesh);
+        control_on_mesh_status(p->control, t, e->mesh);
         break;
     case EVENT_NETWORK:
     case EVENT_LISTENERS:
-        control_network(p->control, t, e);
+        control_on_network_event(p->control, t, e);
         break;
     case EVENT_SIZED:
     case EVENT_ZONE_READ:
@@ -435,28 +435,28 @@ static void run_event(struct peer *p, struct turn *t, const struct event *e, str
         handle_file_result(p, t, e);
         break;
     case EVENT_EXEC_SAID:
-        control_exec_output(p->control, t, &e->exec_said);
+        control_on_exec_output(p->control, t, &e->exec_said);
         break;
     case EVENT_MEASURE:
-        control_measure(p->control, t, &e->measure);
+        control_on_measurements(p->control, t, &e->measure);
         break;
     case EVENT_ACME:
     case EVENT_TELEMETRY:
     case EVENT_REMEDIATED:
     case EVENT_NOTIFIED:
-        control_action_done(p->control, t, e);
+        control_on_action_done(p->control, t, e);
         break;
     case EVENT_LOOKUP_FAILED:
-        control_lookup_failed(p->control, t);
+        control_on_lookup_failure(p->control, t);
         break;
     case EVENT_COUNTED:
         info_reply_all(&p->info, p->gossip, p->control, p->members, t, &e->counted);
         break;
     case EVENT_BACKED_UP:
-        control_backed_up(p->control, t, &e->backed_up);
+        control_on_backup_done(p->control, t, &e->backed_up);
         break;
     case EVENT_DATA_MOVED:
-        control_data_moved(p->control, t, &e->data_moved);
+        control_on_data_moved(p->control, t, &e->data_moved);
         break;
     case EVENT_STOP:
         handle_stop(p, t, e->leave, e->back_us);
@@ -470,7 +470,7 @@ static void pace_row(struct peer *p, struct turn *t, const struct row *row, bool
 
     paced.own = ulid_equal(&row->origin, &p->post.self);
     paced.member_changed = member_changed;
-    pacing_add(&p->pacing, paced, members_alive(p->members), t->now_us);
+    pacing_add_row(&p->pacing, paced, members_alive_count(p->members), t->now_us);
     if (!paced.routine)
         gossip_forward_now(p->gossip, t->now_us);
 }
@@ -479,10 +479,10 @@ static void notify_row(struct peer *p, struct turn *t, const struct row *row,
                        const struct member *before)
 {
     pace_row(p, t, row, before != NULL);
-    gossip_changed(p->gossip, t, row, before);
-    control_changed(p->control, t, row, before);
+    gossip_on_row(p->gossip, t, row, before);
+    control_on_row(p->control, t, row, before);
     if (before)
-        stream_gate_member(p->members, t, before);
+        stream_gate_on_member(p->members, t, before);
 }
 
 /* Notifies the parts of restarting members that have not returned in time. */
@@ -501,10 +501,10 @@ static bool notify_changes(struct peer *p, struct turn *t)
 {
     const struct row *const *rows;
     size_t n = state_take_changes(p->state, &rows);
-    t->changed = n;
+    t->changed_n = n;
     for (size_t i = 0; i < n; i++) {
         struct member before;
-        bool member_changed = members_changed(p->members, rows[i], t->wall_us, &before);
+        bool member_changed = members_apply_row(p->members, rows[i], t->wall_us, &before);
         notify_row(p, t, rows[i], member_changed ? &before : NULL);
     }
     return notify_overdue(p, t) || n > 0;
@@ -523,7 +523,7 @@ static void settle_changes(struct peer *p, struct turn *t)
 {
     for (int round = 0; round < SETTLE_ROUNDS_MAX; round++) {
         bool changed = notify_changes(p, t);
-        if (!control_settle(p->control, t) && !changed)
+        if (!control_reconcile(p->control, t) && !changed)
             return;
     }
     effect_log(t->out, LOG_ERROR_, "rows did not settle in %d rounds", SETTLE_ROUNDS_MAX);
@@ -548,7 +548,7 @@ static void reset_and_restart(struct peer *p, struct turn *t, struct bytes backu
     if (backup_error.len)
         effect_log(t->out, LOG_ERROR_, "cannot back up the registry: " BYTES_FMT,
                    BYTES_ARG(backup_error));
-    (void)gossip_starts_empty(p->gossip, &stamp);
+    (void)gossip_must_rejoin(p->gossip, &stamp);
     p->backing_up = false;
     state_start_empty(p->state);
     state_put_local(p->state, bytes_str("node/anew"), bytes_of(&stamp, sizeof(stamp)));
@@ -559,7 +559,7 @@ static void reset_and_restart(struct peer *p, struct turn *t, struct bytes backu
 static void broadcast_rows(struct peer *p, struct turn *t)
 {
     struct buf rows = {0};
-    uint64_t before = effects_wait(t->out, state_unstored(p->state));
+    uint64_t before = effects_wait(t->out, state_unstored_token(p->state));
     while (state_take_push(p->state, &rows)) {
         gossip_broadcast(p->gossip, t, buf_bytes(&rows));
         buf_reset(&rows);
@@ -576,7 +576,7 @@ static void push_and_store(struct peer *p, struct turn *t)
         pacing_suspend(&p->pacing);
         return;
     }
-    bool unstored = state_unstored(p->state) == state_token(p->state);
+    bool unstored = state_unstored_token(p->state) == state_token(p->state);
     enum pacing_action action = pacing_decide(&p->pacing, unstored, t->now_us);
 
     if (action == PACING_PUSH_AND_STORE)
@@ -588,14 +588,14 @@ static void push_and_store(struct peer *p, struct turn *t)
 /* Returns true if the daemon exits with this step. */
 static bool advance_termination(struct peer *p, struct turn *t)
 {
-    if (control_halted(p->control))
+    if (control_is_halting(p->control))
         termination_leave(&p->termination, t->now_us);
     if (termination_awaits_instances(&p->termination))
         termination_extend(&p->termination, control_grace_end(p->control));
-    switch (termination_next(&p->termination, t->now_us, control_idle(p->control))) {
+    switch (termination_advance(&p->termination, t->now_us, control_is_idle(p->control))) {
     case TERMINATION_GOODBYE:
-        if (p->termination.leave || p->termination.back_us > 0)
-            gossip_leave(p->gossip, t, p->termination.leave ? 0 : p->termination.back_us);
+        if (p->termination.leave || p->termination.downtime_us > 0)
+            gossip_leave(p->gossip, t, p->termination.leave ? 0 : p->termination.downtime_us);
         return false;
     case TERMINATION_EXIT:
         return true;
@@ -622,8 +622,8 @@ static void propagate_surge(struct peer *p, const struct turn *t)
 {
     if (gossip_is_behind(p->gossip))
         pacing_record_backlog(&p->pacing, t->now_us);
-    gossip_surge(p->gossip, p->pacing.surge_until_us);
-    control_surge(p->control, p->pacing.surge_until_us);
+    gossip_begin_surge(p->gossip, p->pacing.surge_until_us);
+    control_on_report_surge(p->control, p->pacing.surge_until_us);
 }
 
 /* Handles an event and all its consequences. Returns true if the daemon exits. */
@@ -635,9 +635,9 @@ static bool process_event(struct peer *p, struct turn *t, const struct event *ev
     propagate_surge(p, t);
     run_event(p, t, event, ret);
     if (sync_has_caught_up(p->sync))
-        control_caught_up(p->control);
+        control_on_caught_up(p->control);
     settle_changes(p, t);
-    if (gossip_starts_empty(p->gossip, &stamp)) {
+    if (gossip_must_rejoin(p->gossip, &stamp)) {
         back_up_before_reset(p, t);
         return false;
     }
@@ -663,12 +663,12 @@ int peer_step(struct peer *p, const struct event *event, struct effects *ret)
 {
     assert(p->started || event->kind == EVENT_START);
     p->info.steps++;
-    effects_reset(&p->step);
+    effects_reset(&p->step_effects);
     if (event->kind == EVENT_START)
         peer_start(p, event);
-    struct turn t = peer_turn(p, event);
+    struct turn t = make_turn(p, event);
     bool exits = false;
-    state_clock(p->state, event->wall_us, event->now_us);
+    state_begin_step(p->state, event->wall_us, event->now_us);
     if (p->resetting)
         wait_for_disk(p, &t, event, ret);
     else
@@ -676,17 +676,17 @@ int peer_step(struct peer *p, const struct event *event, struct effects *ret)
     bool flush = exits || p->resetting || event->kind != EVENT_FRAME || !event->frame.more;
     if (flush && !p->resetting)
         control_publish_changes(p->control, &t);
-    pacing_check_effects(&p->pacing, &p->step, state_token(p->state));
+    pacing_check_effects(&p->pacing, &p->step_effects, state_token(p->state));
     if (exits || p->resetting)
         pacing_set_urgent(&p->pacing);
     if (flush)
         push_and_store(p, &t);
     if (exits)
-        effects_add(&p->step, &(struct effect){.kind = EFFECT_EXIT});
-    outbox_submit(p->outbox, &p->step, ret);
+        effects_add(&p->step_effects, &(struct effect){.kind = EFFECT_EXIT});
+    outbox_submit(p->outbox, &p->step_effects, ret);
     p->info.outbox_count = outbox_count(p->outbox);
     p->info.outbox_dropped = outbox_dropped(p->outbox);
-    p->state_at_us = monotonic_state_deadline(p, event);
+    p->state_deadline_us = monotonic_state_deadline(p, event);
     return 0;
 }
 
@@ -703,5 +703,5 @@ kith_time peer_deadline(const struct peer *p)
     at = kith_time_min(at, termination_deadline(&p->termination));
     at = kith_time_min(at, store_watch_deadline(&p->disk));
     at = kith_time_min(at, pacing_deadline(&p->pacing));
-    return kith_time_min(at, p->state_at_us);
+    return kith_time_min(at, p->state_deadline_us);
 }

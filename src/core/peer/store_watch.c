@@ -3,7 +3,7 @@
 #include "core/auth/authority.h"
 #include "core/state/state.h"
 
-void store_watch_stored(struct store_watch *w, struct turn *t)
+void store_watch_on_stored(struct store_watch *w, struct turn *t)
 {
     if (w->refusing)
         effect_log(t->out, LOG_INFO_, "the disk accepts writes again");
@@ -11,7 +11,7 @@ void store_watch_stored(struct store_watch *w, struct turn *t)
     w->stalled_samples = 0;
 }
 
-void store_watch_failed(struct store_watch *w, struct turn *t)
+void store_watch_on_failed(struct store_watch *w, struct turn *t)
 {
     if (!w->refusing)
         effect_log(t->out, LOG_ERROR_,
@@ -23,7 +23,7 @@ void store_watch_failed(struct store_watch *w, struct turn *t)
 
 /* Counts samples, not time: after the whole process was paused, a write may be complete although its event has not
  * been delivered yet. */
-void store_watch_sample(struct store_watch *w, struct turn *t)
+void store_watch_on_sample(struct store_watch *w, struct turn *t)
 {
     w->stalled_samples = state_store_backlog(t->state) > 0 ? w->stalled_samples + 1 : 0;
     if (w->stalled_samples < STORE_WATCH_STALL_SAMPLES || w->refusing)
@@ -37,7 +37,7 @@ void store_watch_sample(struct store_watch *w, struct turn *t)
 bool store_watch_may_store(struct store_watch *w, const struct turn *t)
 {
     w->retry_pending = t->now_us < w->retry_at_us;
-    return !w->retry_pending && state_store_backlog(t->state) <= STORE_WATCH_BEHIND_MAX;
+    return !w->retry_pending && state_store_backlog(t->state) <= STORE_WATCH_BACKLOG_MAX;
 }
 
 kith_time store_watch_deadline(const struct store_watch *w)
@@ -45,7 +45,8 @@ kith_time store_watch_deadline(const struct store_watch *w)
     return w->retry_pending ? w->retry_at_us : KITH_NEVER;
 }
 
-bool store_watch_refuses(const struct store_watch *w, struct turn *t, const struct incoming *in)
+bool store_watch_refuse_write(const struct store_watch *w, struct turn *t,
+                              const struct incoming *in)
 {
     enum authority_verb verb = authority_verb_of(in->envelope->kind);
 

@@ -11,7 +11,7 @@
 #define STORE_WATCH_RETRY (500 * KITH_MS)
 /* The limit of outstanding batches, equal to the number that fit into one commit (daemon/writer.h). Beyond it,
  * changed rows are coalesced in memory instead of forming more batches. */
-#define STORE_WATCH_BEHIND_MAX 256
+#define STORE_WATCH_BACKLOG_MAX 256
 /* The disk counts as stalled after this many consecutive host samples (about one a second) with batches outstanding
  * and none completed. */
 #define STORE_WATCH_STALL_SAMPLES 10
@@ -23,9 +23,9 @@ struct store_watch {       /* valid when zeroed: healthy */
     unsigned stalled_samples; /* samples without progress while batches are outstanding */
 };
 
-void store_watch_stored(struct store_watch *w, struct turn *t);
-void store_watch_failed(struct store_watch *w, struct turn *t);
-void store_watch_sample(struct store_watch *w, struct turn *t);
+void store_watch_on_stored(struct store_watch *w, struct turn *t);
+void store_watch_on_failed(struct store_watch *w, struct turn *t);
+void store_watch_on_sample(struct store_watch *w, struct turn *t);
 
 /* True while the disk is failing or stalled. */
 static inline bool store_watch_is_stalled(const struct store_watch *w)
@@ -38,6 +38,7 @@ bool store_watch_may_store(struct store_watch *w, const struct turn *t);
 kith_time store_watch_deadline(const struct store_watch *w);
 
 /* Fails a request for a change immediately if the disk cannot store it. Returns true if an error response was sent. */
-bool store_watch_refuses(const struct store_watch *w, struct turn *t, const struct incoming *in);
+bool store_watch_refuse_write(const struct store_watch *w, struct turn *t,
+                              const struct incoming *in);
 
 #endif

@@ -30,7 +30,8 @@ bool stream_gate_receive(const struct members *members, struct turn *t, const st
     return true;
 }
 
-void stream_gate_member(const struct members *members, struct turn *t, const struct member *before)
+void stream_gate_on_member(const struct members *members, struct turn *t,
+                           const struct member *before)
 {
     if (before->state != MEMBER_STATE_ALIVE || is_member_alive(members, &before->id))
         return;

@@ -12,6 +12,7 @@ bool stream_gate_receive(const struct members *members, struct turn *t, const st
                          const struct event_frame *frame);
 
 /* Closes the streams of a member that is no longer alive. Call it when a member has changed. */
-void stream_gate_member(const struct members *members, struct turn *t, const struct member *before);
+void stream_gate_on_member(const struct members *members, struct turn *t,
+                           const struct member *before);
 
 #endif

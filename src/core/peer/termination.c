@@ -1,59 +1,59 @@
 #include "core/peer/termination.h"
 
-void termination_stop(struct termination *e)
+void termination_stop(struct termination *term)
 {
-    if (e->stage == TERMINATION_DONE)
+    if (term->stage == TERMINATION_DONE)
         return;
-    e->stage = TERMINATION_EXIT;
-    e->at_us = 0;
+    term->stage = TERMINATION_EXIT;
+    term->deadline_us = 0;
 }
 
-void termination_pause(struct termination *e, kith_time now_us, kith_time back_us)
+void termination_pause(struct termination *term, kith_time now_us, kith_time downtime_us)
 {
-    if (e->stage != TERMINATION_NONE) {
-        termination_stop(e);
+    if (term->stage != TERMINATION_NONE) {
+        termination_stop(term);
         return;
     }
-    e->stage = TERMINATION_LEAVING;
-    e->at_us = now_us;
-    e->back_us = back_us;
+    term->stage = TERMINATION_LEAVING;
+    term->deadline_us = now_us;
+    term->downtime_us = downtime_us;
 }
 
-void termination_leave(struct termination *e, kith_time now_us)
+void termination_leave(struct termination *term, kith_time now_us)
 {
-    if (e->stage != TERMINATION_NONE)
+    if (term->stage != TERMINATION_NONE)
         return;
-    e->stage = TERMINATION_LEAVING;
-    e->at_us = now_us + TERMINATION_TIMEOUT;
+    term->stage = TERMINATION_LEAVING;
+    term->deadline_us = now_us + TERMINATION_TIMEOUT;
 }
 
-bool termination_awaits_instances(const struct termination *e)
+bool termination_awaits_instances(const struct termination *term)
 {
-    return e->stage == TERMINATION_LEAVING && e->back_us == 0;
+    return term->stage == TERMINATION_LEAVING && term->downtime_us == 0;
 }
 
-void termination_extend(struct termination *e, kith_time kill_us)
+void termination_extend(struct termination *term, kith_time kill_us)
 {
-    if (e->at_us < kill_us + TERMINATION_AFTER_KILL)
-        e->at_us = kill_us + TERMINATION_AFTER_KILL;
+    if (term->deadline_us < kill_us + TERMINATION_AFTER_KILL)
+        term->deadline_us = kill_us + TERMINATION_AFTER_KILL;
 }
 
-enum termination_stage termination_next(struct termination *e, kith_time now_us, bool idle)
+enum termination_stage termination_advance(struct termination *term, kith_time now_us, bool idle)
 {
-    switch (e->stage) {
+    switch (term->stage) {
     case TERMINATION_LEAVING:
-        if (!idle && now_us < e->at_us)
+        if (!idle && now_us < term->deadline_us)
             return TERMINATION_NONE;
-        e->stage = TERMINATION_GOODBYE;
-        e->at_us = now_us + TERMINATION_LINGER;
+        term->stage = TERMINATION_GOODBYE;
+        term->deadline_us = now_us + TERMINATION_LINGER;
         return TERMINATION_GOODBYE;
     case TERMINATION_GOODBYE:
-        if (now_us < e->at_us)
+        if (now_us < term->deadline_us)
             return TERMINATION_NONE;
-        e->stage = TERMINATION_DONE;
+        term->stage = TERMINATION_DONE;
         return TERMINATION_EXIT;
     case TERMINATION_EXIT:
-        e->stage = TERMINATION_DONE;
+        term->stage = TERMINATION_DONE;
         return TERMINATION_EXIT;
     case TERMINATION_NONE:
     case TERMINATION_DONE:
@@ -62,9 +62,9 @@ enum termination_stage termination_next(struct termination *e, kith_time now_us,
     return TERMINATION_NONE;
 }
 
-kith_time termination_deadline(const struct termination *e)
+kith_time termination_deadline(const struct termination *term)
 {
-    bool timed = e->stage == TERMINATION_LEAVING || e->stage == TERMINATION_GOODBYE ||
-                 e->stage == TERMINATION_EXIT;
-    return timed ? e->at_us : KITH_NEVER;
+    bool timed = term->stage == TERMINATION_LEAVING || term->stage == TERMINATION_GOODBYE ||
+                 term->stage == TERMINATION_EXIT;
+    return timed ? term->deadline_us : KITH_NEVER;
 }

@@ -30,24 +30,24 @@ enum termination_stage {
 
 struct termination { /* valid when zeroed: running */
     enum termination_stage stage;
-    bool leave;        /* announce a permanent departure */
-    kith_time back_us; /* if not 0, announce a return within this time */
-    kith_time at_us;   /* deadline of this stage */
+    bool leave;            /* announce a permanent departure */
+    kith_time downtime_us; /* if not 0, announce a return within this time */
+    kith_time deadline_us; /* deadline of this stage */
 };
 
-void termination_stop(struct termination *e); /* exits immediately; services keep running */
+void termination_stop(struct termination *term); /* exits immediately; services keep running */
 /* Stops after announcing a return within downtime_us. If a shutdown is already in progress, exits immediately. */
-void termination_pause(struct termination *e, kith_time now_us, kith_time back_us);
-void termination_leave(struct termination *e,
+void termination_pause(struct termination *term, kith_time now_us, kith_time downtime_us);
+void termination_leave(struct termination *term,
                        kith_time now_us); /* leave or halt; ignored during a shutdown */
-bool termination_awaits_instances(const struct termination *e);
+bool termination_awaits_instances(const struct termination *term);
 /* Extends the wait for an instance whose grace period lasts until kill_us. Call it only while
  * termination_awaits_instances(). */
-void termination_extend(struct termination *e, kith_time kill_us);
+void termination_extend(struct termination *term, kith_time kill_us);
 
 /* Advances the stage if its condition is met. `idle`: all instances have stopped. Returns the caller's next action:
  * TERMINATION_GOODBYE or TERMINATION_EXIT (each at most once), or TERMINATION_NONE. */
-enum termination_stage termination_next(struct termination *e, kith_time now_us, bool idle);
-kith_time termination_deadline(const struct termination *e);
+enum termination_stage termination_advance(struct termination *term, kith_time now_us, bool idle);
+kith_time termination_deadline(const struct termination *term);
 
 #endif

@@ -44,7 +44,7 @@ void certificate_make(struct buf *out, const struct token *token, const struct g
                                        .roles_n = grant->roles_n,
                                        .issued_ms = subject->issued_ms,
                                    });
-    keys_sign_pair(&token_pair, &token->secret);
+    keys_make_sign_pair(&token_pair, &token->secret);
     keys_sign(signature, CERTIFICATE_CONTEXT, buf_bytes(&body), &token_pair);
     keys_wipe(&token_pair, sizeof(token_pair));
     certificate_encode(out,
@@ -56,7 +56,7 @@ void certificate_make(struct buf *out, const struct token *token, const struct g
     buf_deinit(&body);
 }
 
-static bool issuer_ok(const struct certificate_trust *trust, const struct key32 *issuer)
+static bool is_trusted_issuer(const struct certificate_trust *trust, const struct key32 *issuer)
 {
     for (uint32_t i = 0; i < trust->issuers_n; i++)
         if (keys_equal(&trust->issuers[i], issuer))
@@ -64,7 +64,7 @@ static bool issuer_ok(const struct certificate_trust *trust, const struct key32 
     return false;
 }
 
-static bool kind_ok(const struct certificate_body *body, const struct grant *grant)
+static bool is_kind_granted(const struct certificate_body *body, const struct grant *grant)
 {
     return body->kind == grant->kind &&
            (body->kind == PRINCIPAL_KIND_NODE || body->kind == PRINCIPAL_KIND_OPERATOR ||
@@ -79,7 +79,7 @@ static bool has_role(const struct grant *grant, struct bytes role)
     return false;
 }
 
-static bool roles_ok(const struct certificate_body *body, const struct grant *grant)
+static bool has_only_granted_roles(const struct certificate_body *body, const struct grant *grant)
 {
     for (uint32_t i = 0; i < body->roles_n; i++)
         if (!has_role(grant, body->roles[i]))
@@ -95,16 +95,16 @@ static int verify_chain(struct certificate_facts *ret, const struct certificate 
 {
     const struct certificate_body *body = &ret->body;
 
-    if (!issuer_ok(trust, &grant->issuer))
+    if (!is_trusted_issuer(trust, &grant->issuer))
         return CERTIFICATE_ISSUER;
     if (!keys_verify(c->grant.signature, TOKEN_GRANT_CONTEXT, c->grant.body, &grant->issuer))
         return CERTIFICATE_GRANT_SIGNATURE;
     if (!ulid_equal(&grant->cluster, &trust->cluster) ||
         !ulid_equal(&body->cluster, &trust->cluster))
         return CERTIFICATE_CLUSTER;
-    if (!kind_ok(body, grant))
+    if (!is_kind_granted(body, grant))
         return CERTIFICATE_KIND;
-    if (!roles_ok(body, grant))
+    if (!has_only_granted_roles(body, grant))
         return CERTIFICATE_ROLES;
     if (!keys_verify(c->subject.signature, CERTIFICATE_CONTEXT, c->subject.body, &grant->key))
         return CERTIFICATE_SUBJECT_SIGNATURE;

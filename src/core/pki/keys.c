@@ -13,14 +13,14 @@ void keys_init(void)
     assert(r >= 0);
 }
 
-void keys_sign_pair(struct sign_pair *ret, const struct key32 *seed)
+void keys_make_sign_pair(struct sign_pair *ret, const struct key32 *seed)
 {
     int r = crypto_sign_ed25519_seed_keypair(ret->public_key.b, ret->secret, seed->b);
 
     assert(r == 0);
 }
 
-void keys_curve_pair(struct curve_pair *ret, const struct sign_pair *pair)
+void keys_make_curve_pair(struct curve_pair *ret, const struct sign_pair *pair)
 {
     int r = crypto_sign_ed25519_sk_to_curve25519(ret->secret.b, pair->secret);
 

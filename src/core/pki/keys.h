@@ -27,10 +27,10 @@ enum { KEYS_BAD = 1 };
  * before starting threads. Repeated calls are harmless. */
 void keys_init(void);
 
-void keys_sign_pair(struct sign_pair *ret, const struct key32 *seed);
+void keys_make_sign_pair(struct sign_pair *ret, const struct key32 *seed);
 
 /* The CURVE pair of an identity. */
-void keys_curve_pair(struct curve_pair *ret, const struct sign_pair *pair);
+void keys_make_curve_pair(struct curve_pair *ret, const struct sign_pair *pair);
 
 /* Derives a CURVE pair that belongs to no identity, such as the ring key that all members share, from 32 random
  * bytes. */

@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-#define KEY_CONTEXT   "kith mesh authority key"
-#define VOUCH_CONTEXT "kith mesh authority"
+#define KEY_CONTEXT     "kith mesh authority key"
+#define BINDING_CONTEXT "kith mesh authority"
 
 struct ulid_text mesh_label(const struct ulid *id)
 {
@@ -27,12 +27,12 @@ struct mesh_domain mesh_domain(const struct ulid *node)
     return ret;
 }
 
-void mesh_authority_open(struct mesh_authority *ret, const struct ulid *node,
+void mesh_authority_init(struct mesh_authority *ret, const struct ulid *node,
                          const struct key32 *seed)
 {
     ret->node = *node;
     ret->seed = *seed;
-    keys_sign_pair(&ret->pair, seed);
+    keys_make_sign_pair(&ret->pair, seed);
 }
 
 void mesh_authority_derive(struct mesh_authority *ret, const struct ulid *node,
@@ -41,7 +41,7 @@ void mesh_authority_derive(struct mesh_authority *ret, const struct ulid *node,
     struct key32 seed;
 
     keys_mac(&seed, bytes_of(node_seed->b, sizeof(node_seed->b)), KEY_CONTEXT, ulid_bytes(node));
-    mesh_authority_open(ret, node, &seed);
+    mesh_authority_init(ret, node, &seed);
     keys_wipe(&seed, sizeof(seed));
 }
 
@@ -51,12 +51,12 @@ static void write_ca_body(struct buf *out, const struct ulid *node, const struct
     struct mesh_domain domain = mesh_domain(node);
     struct bytes name = bytes_of(domain.s, ULID_TEXT_LEN);
 
-    x509_body(out, &(struct x509){.issuer = name,
-                                  .subject = name,
-                                  .issuer_key = key,
-                                  .key = key,
-                                  .until_s = X509_NO_EXPIRY,
-                                  .domain = bytes_str(domain.s)});
+    x509_write_body(out, &(struct x509){.issuer = name,
+                                        .subject = name,
+                                        .issuer_key = key,
+                                        .key = key,
+                                        .until_s = X509_NO_EXPIRY,
+                                        .domain = bytes_str(domain.s)});
 }
 
 static void write_key_binding(struct buf *out, const struct ulid *node, const struct ulid *cluster,
@@ -71,20 +71,20 @@ void mesh_authority_make_row(struct mesh_authority_row *ret, const struct mesh_a
                              const struct ulid *cluster, const struct sign_pair *identity,
                              struct arena *mem)
 {
-    uint8_t own[KEYS_SIGNATURE_BYTES], vouched[KEYS_SIGNATURE_BYTES];
+    uint8_t ca_sig[KEYS_SIGNATURE_BYTES], node_sig[KEYS_SIGNATURE_BYTES];
     const struct key32 *key = &authority->pair.public_key;
     struct buf text = {0};
 
     write_ca_body(&text, &authority->node, key);
-    keys_sign_plain(own, buf_bytes(&text), &authority->pair);
+    keys_sign_plain(ca_sig, buf_bytes(&text), &authority->pair);
     buf_reset(&text);
     write_key_binding(&text, &authority->node, cluster, key);
-    keys_sign(vouched, VOUCH_CONTEXT, buf_bytes(&text), identity);
+    keys_sign(node_sig, BINDING_CONTEXT, buf_bytes(&text), identity);
     buf_deinit(&text);
     *ret = (struct mesh_authority_row){
         .key = *key,
-        .signature = arena_bytes(mem, bytes_of(own, sizeof(own))),
-        .vouched = arena_bytes(mem, bytes_of(vouched, sizeof(vouched))),
+        .signature = arena_bytes(mem, bytes_of(ca_sig, sizeof(ca_sig))),
+        .vouched = arena_bytes(mem, bytes_of(node_sig, sizeof(node_sig))),
     };
 }
 
@@ -94,7 +94,7 @@ bool mesh_authority_check(const struct mesh_authority_row *row, const struct uli
     struct buf text = {0};
 
     write_key_binding(&text, node, cluster, &row->key);
-    bool good = keys_verify(row->vouched, VOUCH_CONTEXT, buf_bytes(&text), identity);
+    bool good = keys_verify(row->vouched, BINDING_CONTEXT, buf_bytes(&text), identity);
 
     buf_reset(&text);
     write_ca_body(&text, node, &row->key);
@@ -103,13 +103,13 @@ bool mesh_authority_check(const struct mesh_authority_row *row, const struct uli
     return good;
 }
 
-void mesh_authority_certificate(struct buf *out, const struct mesh_authority_row *row,
-                                const struct ulid *node)
+void mesh_authority_write_cert(struct buf *out, const struct mesh_authority_row *row,
+                               const struct ulid *node)
 {
     struct buf text = {0}, der = {0};
 
     write_ca_body(&text, node, &row->key);
-    x509_certificate(&der, buf_bytes(&text), row->signature.data);
+    x509_write_certificate(&der, buf_bytes(&text), row->signature.data);
     armor_write(out, X509_LABEL, buf_bytes(&der));
     buf_deinit(&text);
     buf_deinit(&der);

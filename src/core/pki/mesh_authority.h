@@ -24,7 +24,7 @@ struct mesh_authority {
 void mesh_authority_derive(struct mesh_authority *ret, const struct ulid *node,
                            const struct key32 *node_seed);
 /* Builds the CA from its own seed, for callers that do not have the node's seed. */
-void mesh_authority_open(struct mesh_authority *ret, const struct ulid *node,
+void mesh_authority_init(struct mesh_authority *ret, const struct ulid *node,
                          const struct key32 *seed);
 
 /* Builds the signed row that publishes the CA. `identity` is the node's key pair. *ret points into `mem`. */
@@ -37,8 +37,8 @@ bool mesh_authority_check(const struct mesh_authority_row *row, const struct uli
                           const struct ulid *cluster, const struct key32 *identity);
 
 /* Appends the CA certificate as PEM. The row must have been verified. */
-void mesh_authority_certificate(struct buf *out, const struct mesh_authority_row *row,
-                                const struct ulid *node);
+void mesh_authority_write_cert(struct buf *out, const struct mesh_authority_row *row,
+                               const struct ulid *node);
 
 /* An id as a DNS label, in lower case. */
 struct ulid_text mesh_label(const struct ulid *id);

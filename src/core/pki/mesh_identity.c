@@ -7,8 +7,8 @@
 
 #define KEY_CONTEXT "kith mesh identity key"
 
-void mesh_identity_name(struct buf *out, const struct mesh_identity *identity,
-                        const struct ulid *node)
+void mesh_identity_write_name(struct buf *out, const struct mesh_identity *identity,
+                              const struct ulid *node)
 {
     if (!identity->service.len) {
         buf_str(out, mesh_domain(node).s);
@@ -27,7 +27,7 @@ static int64_t period_start_s(const struct mesh_identity *identity, int64_t now_
     memcpy(&random, identity->instance.b + 8, sizeof(random));
     int64_t shift = (int64_t)(random % (uint64_t)step_s);
 
-    return civil_floor(now_s - shift, step_s) * step_s + shift;
+    return civil_floor_div(now_s - shift, step_s) * step_s + shift;
 }
 
 static void write_key_and_cert(struct buf *out, const struct x509 *c, const struct key32 *seed,
@@ -36,12 +36,12 @@ static void write_key_and_cert(struct buf *out, const struct x509 *c, const stru
     uint8_t signature[KEYS_SIGNATURE_BYTES];
     struct buf body = {0}, der = {0}, secret = {0};
 
-    x509_secret(&secret, seed);
+    x509_write_private_key(&secret, seed);
     armor_write(out, X509_KEY_LABEL, buf_bytes(&secret));
     keys_wipe(secret.data, secret.len);
-    x509_body(&body, c);
+    x509_write_body(&body, c);
     keys_sign_plain(signature, buf_bytes(&body), &authority->pair);
-    x509_certificate(&der, buf_bytes(&body), signature);
+    x509_write_certificate(&der, buf_bytes(&body), signature);
     armor_write(out, X509_LABEL, buf_bytes(&der));
     buf_deinit(&body);
     buf_deinit(&der);
@@ -60,7 +60,7 @@ int64_t mesh_identity_issue(struct buf *out, const struct mesh_identity *identit
     struct key32 seed;
     struct sign_pair pair;
 
-    mesh_identity_name(&dns, identity, &authority->node);
+    mesh_identity_write_name(&dns, identity, &authority->node);
     buf_printf(&uri, "spiffe://%s/", domain.s);
     if (identity->service.len)
         buf_printf(&uri, BYTES_FMT "/%s", BYTES_ARG(identity->service),
@@ -68,7 +68,7 @@ int64_t mesh_identity_issue(struct buf *out, const struct mesh_identity *identit
     buf_printf(&kdf_input, "%lld " BYTES_FMT, (long long)from_s, BYTES_ARG(buf_bytes(&dns)));
     keys_mac(&seed, bytes_of(authority->seed.b, sizeof(authority->seed.b)), KEY_CONTEXT,
              buf_bytes(&kdf_input));
-    keys_sign_pair(&pair, &seed);
+    keys_make_sign_pair(&pair, &seed);
     write_key_and_cert(out,
                        &(struct x509){.issuer = node,
                                       .subject = identity->service.len ? identity->service : node,

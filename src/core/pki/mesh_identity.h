@@ -27,8 +27,8 @@ struct mesh_identity {
 };
 
 /* Appends the identity's DNS name. */
-void mesh_identity_name(struct buf *out, const struct mesh_identity *identity,
-                        const struct ulid *node);
+void mesh_identity_write_name(struct buf *out, const struct mesh_identity *identity,
+                              const struct ulid *node);
 
 /* Appends the private key and the certificate for now_s, as PEM. Returns the time at which to renew them. */
 int64_t mesh_identity_issue(struct buf *out, const struct mesh_identity *identity,

@@ -66,7 +66,7 @@ bool rotation_encode_news(struct buf *out, struct rotations r, struct bytes revo
 {
     uint8_t sealed[SEALED_KEY_BYTES];
 
-    if (to && !sealed_key(sealed, ring_secret, to, /* own= */ ring_secret))
+    if (to && !sealed_key_make(sealed, ring_secret, to, /* own= */ ring_secret))
         return false;
     ring_news_encode(out, &(struct ring_news){.rotations = r.all,
                                               .rotations_n = r.n,
@@ -76,8 +76,8 @@ bool rotation_encode_news(struct buf *out, struct rotations r, struct bytes revo
     return true;
 }
 
-bool rotation_open(struct curve_pair *ret, const struct ring_news *news,
-                   const struct curve_pair *recipient)
+bool rotation_unseal_ring_key(struct curve_pair *ret, const struct ring_news *news,
+                              const struct curve_pair *recipient)
 {
     struct rotation latest =
         rotation_at((struct rotations){news->rotations, news->rotations_n}, news->rotations_n);

@@ -12,8 +12,8 @@ static_assert(SEALED_KEY_BYTES == crypto_box_SEALBYTES + sizeof(struct key32), "
 /* A zero nonce is safe, because each key encrypts only one value, once. */
 static const uint8_t no_nonce[crypto_aead_chacha20poly1305_ietf_NPUBBYTES];
 
-bool sealed_key(uint8_t ret[SEALED_KEY_BYTES], const struct key32 *key, const struct key32 *to,
-                const struct key32 *own)
+bool sealed_key_make(uint8_t ret[SEALED_KEY_BYTES], const struct key32 *key, const struct key32 *to,
+                     const struct key32 *own)
 {
     struct key32 secrets[] = {*own, *key}, seed;
     struct curve_pair ephemeral;
@@ -42,8 +42,8 @@ bool sealed_key_open(struct key32 *ret, struct bytes sealed, const struct curve_
                                 recipient->secret.b) == 0;
 }
 
-struct bytes sealed_value(struct bytes name, struct bytes value, const struct key32 *key,
-                          struct arena *mem)
+struct bytes sealed_value_make(struct bytes name, struct bytes value, const struct key32 *key,
+                               struct arena *mem)
 {
     size_t capacity = value.len + BLOCK_BYTES, len;
     uint8_t *text = arena_alloc(mem, capacity + TAG_BYTES);

@@ -18,15 +18,15 @@
 
 /* Seals `key` to the public key `to`, and returns false if `to` is invalid. `own` is any secret that only the sender
  * has. */
-bool sealed_key(uint8_t ret[SEALED_KEY_BYTES], const struct key32 *key, const struct key32 *to,
-                const struct key32 *own);
+bool sealed_key_make(uint8_t ret[SEALED_KEY_BYTES], const struct key32 *key, const struct key32 *to,
+                     const struct key32 *own);
 /* Returns false if the data is sealed to another key, or is corrupt. */
 bool sealed_key_open(struct key32 *ret, struct bytes sealed, const struct curve_pair *recipient);
 
 /* Encrypts a value of at most SEALED_BUNDLE_MAX bytes. The key must never have been used. The result is allocated in
  * `mem`. */
-struct bytes sealed_value(struct bytes name, struct bytes value, const struct key32 *key,
-                          struct arena *mem);
+struct bytes sealed_value_make(struct bytes name, struct bytes value, const struct key32 *key,
+                               struct arena *mem);
 /* Returns false for a wrong key or name, or corrupt data. *ret is allocated in `mem`, and the caller must wipe it. */
 bool sealed_value_open(struct bytes *ret, struct bytes name, struct bytes sealed,
                        const struct key32 *key, struct arena *mem);

@@ -45,16 +45,16 @@ static void write_founder_rotations(struct buf *out, const struct token_request 
 
 void token_make(struct buf *out, const struct token_request *r)
 {
-    struct sign_pair own;
+    struct sign_pair pair;
     struct buf body = {0}, rotated = {0};
     uint8_t signature[KEYS_SIGNATURE_BYTES], endorsement[KEYS_SIGNATURE_BYTES];
 
-    keys_sign_pair(&own, &r->seed);
+    keys_make_sign_pair(&pair, &r->seed);
     grant_encode(&body, &(struct grant){
                             .id = r->id,
                             .cluster = r->cluster,
                             .issuer = r->issuer->public_key,
-                            .key = own.public_key,
+                            .key = pair.public_key,
                             .kind = r->kind,
                             .roles = r->roles,
                             .roles_n = r->roles_n,
@@ -77,7 +77,7 @@ void token_make(struct buf *out, const struct token_request *r)
                      .endorsement = bytes_of(endorsement, r->rotations.n ? sizeof(endorsement) : 0),
                      .rotated = buf_bytes(&rotated),
                  });
-    keys_wipe(&own, sizeof(own));
+    keys_wipe(&pair, sizeof(pair));
     buf_deinit(&body);
     buf_deinit(&rotated);
 }
@@ -92,7 +92,7 @@ int token_from_text(struct buf *ret, struct bytes text)
     return armor_read(ret, TOKEN_LABEL, text) ? TOKEN_TEXT : 0;
 }
 
-static bool kind_ok(enum principal_kind kind)
+static bool is_valid_kind(enum principal_kind kind)
 {
     return kind == PRINCIPAL_KIND_NODE || kind == PRINCIPAL_KIND_OPERATOR ||
            kind == PRINCIPAL_KIND_CLIENT;
@@ -100,17 +100,17 @@ static bool kind_ok(enum principal_kind kind)
 
 static int validate_token(const struct token *t, const struct grant *g, int64_t wall_ms)
 {
-    struct sign_pair own;
+    struct sign_pair pair;
 
-    keys_sign_pair(&own, &t->secret);
-    bool key_matches = keys_equal(&own.public_key, &g->key);
+    keys_make_sign_pair(&pair, &t->secret);
+    bool key_matches = keys_equal(&pair.public_key, &g->key);
 
-    keys_wipe(&own, sizeof(own));
+    keys_wipe(&pair, sizeof(pair));
     if (!key_matches)
         return TOKEN_KEY;
     if (!keys_verify(t->grant.signature, TOKEN_GRANT_CONTEXT, t->grant.body, &g->issuer))
         return TOKEN_SIGNATURE;
-    if (!kind_ok(g->kind))
+    if (!is_valid_kind(g->kind))
         return TOKEN_KIND;
     return wall_ms > g->expires_ms ? TOKEN_EXPIRED : 0;
 }

@@ -92,7 +92,7 @@ static void put_algorithm(struct buf *out)
 static void put_name(struct buf *out, struct bytes common)
 {
     static const uint8_t common_name[] = {0x55, 4, 3}; /* 2.5.4.3 */
-    size_t all = der_begin(out, SEQUENCE), set = der_begin(out, SET),
+    size_t outer = der_begin(out, SEQUENCE), set = der_begin(out, SET),
            pair = der_begin(out, SEQUENCE);
 
     assert(common.len > 0 && common.len <= X509_NAME_MAX);
@@ -100,14 +100,14 @@ static void put_name(struct buf *out, struct bytes common)
     der_put(out, UTF8_STRING, common.data, common.len);
     der_end(out, pair);
     der_end(out, set);
-    der_end(out, all);
+    der_end(out, outer);
 }
 
 /* UTCTime up to 2049, and GeneralizedTime afterwards, as RFC 5280 requires. */
 static void put_time(struct buf *out, int64_t at_s)
 {
-    int64_t days = civil_floor(at_s, CIVIL_DAY);
-    struct civil date = civil_of(days);
+    int64_t days = civil_floor_div(at_s, CIVIL_DAY);
+    struct civil date = civil_from_days(days);
     int second = (int)(at_s - days * CIVIL_DAY);
 
     if (at_s == X509_NO_EXPIRY) {
@@ -149,7 +149,7 @@ static void put_serial(struct buf *out, const struct x509 *c)
 /* ---- extensions ---- */
 
 struct extension {
-    size_t all, value;
+    size_t outer, value;
 };
 
 /* `which` is the last arc of the OID: 14 subjectKeyIdentifier, 15 keyUsage, 17 subjectAltName, 19 basicConstraints,
@@ -157,7 +157,7 @@ struct extension {
 static struct extension begin_extension(struct buf *out, uint8_t which, bool critical)
 {
     const uint8_t id[] = {0x55, 29, which}; /* 2.5.29 */
-    struct extension e = {.all = der_begin(out, SEQUENCE)};
+    struct extension e = {.outer = der_begin(out, SEQUENCE)};
 
     der_put(out, OID, id, sizeof(id));
     if (critical)
@@ -169,7 +169,7 @@ static struct extension begin_extension(struct buf *out, uint8_t which, bool cri
 static void end_extension(struct buf *out, struct extension e)
 {
     der_end(out, e.value);
-    der_end(out, e.all);
+    der_end(out, e.outer);
 }
 
 static void put_key_ids(struct buf *out, const struct x509 *c)
@@ -214,7 +214,7 @@ static void put_name_constraints(struct buf *out, struct bytes domain)
 {
     static const uint8_t any_address[32]; /* a zero address with a zero mask */
     struct extension e = begin_extension(out, 30, /* critical= */ true);
-    size_t all = der_begin(out, SEQUENCE), permitted = der_begin(out, CONTEXT_CONSTRUCTED | 0);
+    size_t outer = der_begin(out, SEQUENCE), permitted = der_begin(out, CONTEXT_CONSTRUCTED | 0);
 
     put_subtree(out, NAME_DNS, domain.data, domain.len);
     put_subtree(out, NAME_URI, domain.data, domain.len);
@@ -224,7 +224,7 @@ static void put_name_constraints(struct buf *out, struct bytes domain)
     put_subtree(out, NAME_ADDRESS, any_address, 8);
     put_subtree(out, NAME_ADDRESS, any_address, 32);
     der_end(out, excluded);
-    der_end(out, all);
+    der_end(out, outer);
     end_extension(out, e);
 }
 
@@ -283,9 +283,9 @@ static void put_public_key(struct buf *out, const struct key32 *key)
     der_end(out, at);
 }
 
-void x509_body(struct buf *out, const struct x509 *c)
+void x509_write_body(struct buf *out, const struct x509 *c)
 {
-    size_t all = der_begin(out, SEQUENCE), version = der_begin(out, CONTEXT_CONSTRUCTED | 0);
+    size_t outer = der_begin(out, SEQUENCE), version = der_begin(out, CONTEXT_CONSTRUCTED | 0);
 
     put_number(out, 2); /* version 3 */
     der_end(out, version);
@@ -308,23 +308,23 @@ void x509_body(struct buf *out, const struct x509 *c)
         put_leaf_extensions(out, c);
     der_end(out, extensions);
     der_end(out, tagged);
-    der_end(out, all);
+    der_end(out, outer);
 }
 
-void x509_certificate(struct buf *out, struct bytes body,
-                      const uint8_t signature[KEYS_SIGNATURE_BYTES])
+void x509_write_certificate(struct buf *out, struct bytes body,
+                            const uint8_t signature[KEYS_SIGNATURE_BYTES])
 {
-    size_t all = der_begin(out, SEQUENCE);
+    size_t outer = der_begin(out, SEQUENCE);
 
     buf_append(out, body.data, body.len);
     put_algorithm(out);
     put_bits(out, signature, KEYS_SIGNATURE_BYTES);
-    der_end(out, all);
+    der_end(out, outer);
 }
 
-void x509_secret(struct buf *out, const struct key32 *seed)
+void x509_write_private_key(struct buf *out, const struct key32 *seed)
 {
-    size_t all = der_begin(out, SEQUENCE);
+    size_t outer = der_begin(out, SEQUENCE);
 
     put_number(out, 0); /* version */
     put_algorithm(out);
@@ -332,5 +332,5 @@ void x509_secret(struct buf *out, const struct key32 *seed)
 
     der_put(out, OCTET_STRING, seed->b, sizeof(seed->b));
     der_end(out, inner);
-    der_end(out, all);
+    der_end(out, outer);
 }

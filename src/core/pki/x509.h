@@ -27,11 +27,11 @@ struct x509 {
 };
 
 /* Appends the TBSCertificate, to be signed with keys_sign_plain(). */
-void x509_body(struct buf *out, const struct x509 *c);
+void x509_write_body(struct buf *out, const struct x509 *c);
 /* Appends the certificate that consists of a body and its signature. */
-void x509_certificate(struct buf *out, struct bytes body,
-                      const uint8_t signature[KEYS_SIGNATURE_BYTES]);
+void x509_write_certificate(struct buf *out, struct bytes body,
+                            const uint8_t signature[KEYS_SIGNATURE_BYTES]);
 /* Appends the private key for a seed, as PKCS #8. */
-void x509_secret(struct buf *out, const struct key32 *seed);
+void x509_write_private_key(struct buf *out, const struct key32 *seed);
 
 #endif

@@ -38,7 +38,7 @@ void batch_deinit(struct batch *b)
     marks_deinit(&b->marks);
 }
 
-void batch_store(struct batch *b, struct content *c, bool dropped)
+void batch_add_row(struct batch *b, struct content *c, bool dropped)
 {
     (void)marks_add(&b->marks, MARK_BATCH, c, dropped);
     b->dirty = true;
@@ -63,7 +63,7 @@ void batch_put_local(struct batch *b, struct bytes name, struct bytes value)
     b->dirty = true;
 }
 
-void batch_replaced(struct batch *b, struct content *c)
+void batch_on_row_replaced(struct batch *b, struct content *c)
 {
     struct marked *x = marks_update(&b->marks, c, /* dropped= */ false);
 
@@ -120,7 +120,7 @@ bool batch_take(struct batch *b, kith_time wall_us, struct effects *out)
 
     for (size_t i = 0; i < rows->count; i++) {
         if (rows->items[i]) {
-            marks_sent(&b->marks, rows->items[i], b->token);
+            marks_set_in_flight(&b->marks, rows->items[i], b->token);
             writes[n++] = make_store_write(rows->items[i], &mem);
         }
     }
@@ -147,27 +147,27 @@ uint64_t batch_token_of(const struct batch *b, const struct content *c)
     return x->slot[MARK_BATCH] ? b->token : x->token;
 }
 
-uint64_t batch_unstored(const struct batch *b)
+uint64_t batch_unstored_token(const struct batch *b)
 {
     if (b->dirty || b->failed)
         return b->token;
-    return b->token - 1 > b->stored ? b->token - 1 : 0;
+    return b->token - 1 > b->stored_token ? b->token - 1 : 0;
 }
 
 uint64_t batch_backlog(const struct batch *b)
 {
-    uint64_t newest = batch_unstored(b);
+    uint64_t newest = batch_unstored_token(b);
 
-    return newest ? newest - b->stored : 0;
+    return newest ? newest - b->stored_token : 0;
 }
 
-void batch_stored(struct batch *b, uint64_t token)
+void batch_on_stored(struct batch *b, uint64_t token)
 {
     struct local *l, *next;
 
-    if (token > b->stored)
-        b->stored = token;
-    marks_stored(&b->marks, token);
+    if (token > b->stored_token)
+        b->stored_token = token;
+    marks_on_stored(&b->marks, token);
     TREE_FOREACH_SAFE(l, local_tree, &b->locals, next)
     {
         if (l->token != 0 && l->token <= token) {
@@ -177,11 +177,11 @@ void batch_stored(struct batch *b, uint64_t token)
     }
 }
 
-void batch_failed(struct batch *b, uint64_t token, kith_time wall_us)
+void batch_on_failed(struct batch *b, uint64_t token, kith_time wall_us)
 {
     struct local *l;
 
-    marks_failed(&b->marks, token);
+    marks_on_store_failed(&b->marks, token);
     TREE_FOREACH (l, local_tree, &b->locals) {
         if (l->token >= token)
             l->token = 0;

@@ -18,7 +18,7 @@ TREE_HEAD(local_tree, local);
 
 struct batch {
     uint64_t token;           /* of the batch being collected; starts at 1 */
-    uint64_t stored;          /* batches up to this token are on disk */
+    uint64_t stored_token;    /* batches up to this token are on disk */
     struct marks marks;       /* rows to store, to push, or to report as changed */
     size_t push_cursor;       /* index of the next row to send in the push list */
     size_t sign_cursor;       /* index of the next row to sign in the push list */
@@ -32,11 +32,11 @@ void batch_init(struct batch *b);
 void batch_deinit(struct batch *b);
 
 /* Queues the row for storage or, if `dropped`, for deletion from disk. */
-void batch_store(struct batch *b, struct content *c, bool dropped);
+void batch_add_row(struct batch *b, struct content *c, bool dropped);
 /* Queues a copy of a local (unreplicated) row. An empty value deletes the row. */
 void batch_put_local(struct batch *b, struct bytes name, struct bytes value);
 /* Call when `c` has replaced another version of its row. Cancels any pending push of the old version. */
-void batch_replaced(struct batch *b, struct content *c);
+void batch_on_row_replaced(struct batch *b, struct content *c);
 
 /* Adds the collected batch to `out` as an EFFECT_STORE. Returns false if nothing is due. */
 bool batch_take(struct batch *b, kith_time wall_us, struct effects *out);
@@ -45,14 +45,14 @@ bool batch_take_push(struct batch *b, struct buf *ret);
 void batch_clear_push(struct batch *b);
 /* Takes up to `max` locally written rows that still need a signature. Returns their number. */
 size_t batch_take_unsigned(struct batch *b, struct content **ret, size_t max);
-void batch_stored(struct batch *b, uint64_t token);
+void batch_on_stored(struct batch *b, uint64_t token);
 /* Returns the token of the batch that stores this row, or 0 if the row is on disk. */
 uint64_t batch_token_of(const struct batch *b, const struct content *c);
 /* Returns the token of the newest batch that is not on disk, including the batch being collected; 0 if there is
  * none. */
-uint64_t batch_unstored(const struct batch *b);
+uint64_t batch_unstored_token(const struct batch *b);
 uint64_t batch_backlog(const struct batch *b); /* number of batches not yet on disk */
-void batch_failed(struct batch *b, uint64_t token, kith_time wall_us);
+void batch_on_failed(struct batch *b, uint64_t token, kith_time wall_us);
 kith_time batch_deadline_wall(const struct batch *b);
 
 #endif

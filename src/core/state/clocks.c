@@ -9,7 +9,7 @@ static struct clock_sample *find_sample_slot(struct clocks *c, const struct ulid
     for (size_t i = 0; i < c->count; i++) {
         if (ulid_equal(&c->samples[i].node, node))
             return &c->samples[i];
-        if (c->samples[i].order < oldest->order)
+        if (c->samples[i].seq < oldest->seq)
             oldest = &c->samples[i];
     }
     return c->count < CLOCKS_MAX ? &c->samples[c->count++] : oldest;
@@ -62,7 +62,7 @@ void clocks_add_sample(struct clocks *c, const struct ulid *node, int64_t their_
         .node = *node,
         .own_wall_us = own_wall_us,
         .their_wall_us = their_wall_ms * KITH_MS,
-        .order = ++c->order,
+        .seq = ++c->seq,
     };
     off_us = own_wall_us - their_wall_ms * KITH_MS;
     if (c->skew_us != 0 || off_us > HLC_MAX_AHEAD || off_us < -HLC_MAX_AHEAD)
@@ -104,7 +104,7 @@ static size_t count_fresh(const struct clocks *c, kith_time own_wall_us, size_t 
     return fresh;
 }
 
-bool clocks_ahead(const struct clocks *c, kith_time own_wall_us)
+bool clocks_is_ahead(const struct clocks *c, kith_time own_wall_us)
 {
     size_t ahead, behind, fresh = count_fresh(c, own_wall_us, &ahead, &behind);
 

@@ -18,13 +18,13 @@
 struct clock_sample {
     struct ulid node;
     kith_time own_wall_us, their_wall_us; /* simultaneous readings, apart from network delay */
-    uint64_t order;
+    uint64_t seq;
 };
 
 struct clocks { /* valid and empty when zeroed */
     struct clock_sample samples[CLOCKS_MAX];
     size_t count;
-    uint64_t order;
+    uint64_t seq;
     kith_time skew_us; /* see clocks_skew() */
     size_t fresh_n;    /* number of fresh samples that `skew_us` is based on */
 };
@@ -39,7 +39,7 @@ kith_time clocks_lag(const struct clocks *c);
 /* Whether the skew is based on at least two peers. With only two hosts, either clock could be the wrong one. */
 bool clocks_skew_is_certain(const struct clocks *c);
 /* Whether this clock is more than HLC_MAX_AHEAD ahead of a majority of the fresh samples. */
-bool clocks_ahead(const struct clocks *c, kith_time own_wall_us);
+bool clocks_is_ahead(const struct clocks *c, kith_time own_wall_us);
 /* Whether this clock is within HLC_MAX_AHEAD of a majority of the fresh samples, and so counts as correct. */
 bool clocks_agree(const struct clocks *c, kith_time own_wall_us);
 

@@ -72,8 +72,8 @@ static void insert_conflict(struct conflicts *c, const struct row *loser, int64_
     c->count++;
 }
 
-void conflicts_keep(struct conflicts *c, struct table *t, struct batch *b, const struct row *loser,
-                    int64_t now_ms)
+void conflicts_add(struct conflicts *c, struct table *t, struct batch *b, const struct row *loser,
+                   int64_t now_ms)
 {
     struct buf value = {0};
 

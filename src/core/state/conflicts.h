@@ -18,8 +18,8 @@ struct conflicts { /* valid and empty when zeroed */
 
 void conflicts_deinit(struct conflicts *c);
 /* Stores a copy of `loser`, unless it is already stored. An evicted conflict goes to the deferred-free list of `t`. */
-void conflicts_keep(struct conflicts *c, struct table *t, struct batch *b, const struct row *loser,
-                    int64_t now_ms);
+void conflicts_add(struct conflicts *c, struct table *t, struct batch *b, const struct row *loser,
+                   int64_t now_ms);
 /* Adds a conflict that was read from the store. */
 void conflicts_load(struct conflicts *c, const struct row *loser, int64_t kept_ms);
 /* Drops the conflicts that were recorded before `before_ms`. */

@@ -22,7 +22,7 @@ struct expanded_content {
 
 _Static_assert(offsetof(struct expanded_content, row) + sizeof(struct row) ==
                    offsetof(struct expanded_content, content),
-               "content_whole() finds the row there");
+               "content_expanded_row() finds the row there");
 
 struct contents {
     struct expanded_content **buckets; /* by hash of the record */
@@ -39,58 +39,58 @@ static struct expanded_content *as_expanded(const struct content *c)
 
 struct contents *contents_new(void)
 {
-    struct contents *all = mem_alloc(sizeof(*all));
+    struct contents *pool = mem_alloc(sizeof(*pool));
 
-    all->buckets_n = BUCKETS_MIN;
-    all->buckets = mem_alloc(all->buckets_n * sizeof(*all->buckets));
-    return all;
+    pool->buckets_n = BUCKETS_MIN;
+    pool->buckets = mem_alloc(pool->buckets_n * sizeof(*pool->buckets));
+    return pool;
 }
 
-void contents_free(struct contents *all)
+void contents_free(struct contents *pool)
 {
-    if (!all)
+    if (!pool)
         return;
-    assert(all->count == 0); /* the sharing states must be freed first */
-    mem_free(all->buckets);
-    mem_free(all);
+    assert(pool->count == 0); /* the sharing states must be freed first */
+    mem_free(pool->buckets);
+    mem_free(pool);
 }
 
-size_t contents_count(const struct contents *all)
+size_t contents_count(const struct contents *pool)
 {
-    return all->count;
+    return pool->count;
 }
 
-struct signature_cache *contents_signature_cache(struct contents *all)
+struct signature_cache *contents_signature_cache(struct contents *pool)
 {
-    return &all->signature_cache;
+    return &pool->signature_cache;
 }
 
-static struct expanded_content **bucket_of(struct contents *all, uint64_t hash)
+static struct expanded_content **bucket_of(struct contents *pool, uint64_t hash)
 {
-    return &all->buckets[hash & (all->buckets_n - 1)];
+    return &pool->buckets[hash & (pool->buckets_n - 1)];
 }
 
-static void add_to_bucket(struct contents *all, struct expanded_content *x)
+static void add_to_bucket(struct contents *pool, struct expanded_content *x)
 {
-    struct expanded_content **bucket = bucket_of(all, x->content.digest.hash);
+    struct expanded_content **bucket = bucket_of(pool, x->content.digest.hash);
 
     x->next = *bucket;
     *bucket = x;
 }
 
-static void grow_buckets(struct contents *all)
+static void grow_buckets(struct contents *pool)
 {
-    struct expanded_content **old = all->buckets;
-    size_t old_n = all->buckets_n;
+    struct expanded_content **old = pool->buckets;
+    size_t old_n = pool->buckets_n;
 
-    all->buckets_n = 2 * old_n;
-    all->buckets = mem_alloc(all->buckets_n * sizeof(*all->buckets));
+    pool->buckets_n = 2 * old_n;
+    pool->buckets = mem_alloc(pool->buckets_n * sizeof(*pool->buckets));
     for (size_t i = 0; i < old_n; i++) {
         while (old[i]) {
             struct expanded_content *x = old[i];
 
             old[i] = x->next;
-            add_to_bucket(all, x);
+            add_to_bucket(pool, x);
         }
     }
     mem_free(old);
@@ -182,7 +182,7 @@ void row_rebase(struct row *row, struct bytes to)
     row->content = NULL;
 }
 
-static struct content *new_expanded(struct contents *home, const struct row *row)
+static struct content *new_expanded(struct contents *pool, const struct row *row)
 {
     struct expanded_content *x = mem_alloc(offsetof(struct expanded_content, content) +
                                            allocation_size(row->table, row->record.len));
@@ -190,7 +190,7 @@ static struct content *new_expanded(struct contents *home, const struct row *row
 
     init_content(c, row);
     c->expanded = 1;
-    x->pool = home;
+    x->pool = pool;
     x->references = 1;
     x->row = *row;
     row_rebase(&x->row, bytes_of(c->bytes, row->record.len));
@@ -200,17 +200,17 @@ static struct content *new_expanded(struct contents *home, const struct row *row
 
 struct content *content_new_expanded(const struct row *row)
 {
-    return new_expanded(/* home= */ NULL, row);
+    return new_expanded(/* pool= */ NULL, row);
 }
 
-static struct content *new_shared(struct contents *all, const struct row *row)
+static struct content *new_shared(struct contents *pool, const struct row *row)
 {
-    struct content *c = new_expanded(all, row);
+    struct content *c = new_expanded(pool, row);
 
-    if (all->count == all->buckets_n)
-        grow_buckets(all);
-    all->count++;
-    add_to_bucket(all, as_expanded(c));
+    if (pool->count == pool->buckets_n)
+        grow_buckets(pool);
+    pool->count++;
+    add_to_bucket(pool, as_expanded(c));
     return c;
 }
 
@@ -331,7 +331,7 @@ void content_read(struct content *c, struct row *ret)
         .record = content_record(c),
         .content = c,
     };
-    record_view(ret);
+    record_view_parse(ret);
 }
 
 const struct row *content_row(struct content *c, struct arena *mem)

@@ -51,7 +51,7 @@ struct content *content_of(const struct row *row);
 /* Points the row's fields into `to`, which must have them at the same offsets as the row's current record. */
 void row_rebase(struct row *row, struct bytes to);
 /* The cache common to all sharing states, so that each signature is verified only once. */
-struct signature_cache *contents_signature_cache(struct contents *all);
+struct signature_cache *contents_signature_cache(struct contents *pool);
 
 /* Returns the struct row that directly precedes an expanded content. */
 static inline const struct row *content_expanded_row(const struct content *c)

@@ -12,7 +12,7 @@ static uint64_t hash_of(const void *element)
     return ((const struct digest_item *)element)->hash;
 }
 
-static const struct sorted_list_ops rule = {.checksum = hash_of, .order = key_hash_of};
+static const struct sorted_list_ops list_ops = {.checksum = hash_of, .order = key_hash_of};
 
 /* Returns the position of the key-hash bits that select a child of a node at this depth. */
 static uint32_t shift_of(uint32_t depth)
@@ -45,13 +45,14 @@ void digest_deinit(struct digest *d)
 
 void digest_add(struct digest *d, struct digest_item *item)
 {
-    sorted_list_insert(&d->rows, &rule, sorted_list_from(&d->rows, &rule, &item->key_hash), item);
+    sorted_list_insert(&d->rows, &list_ops, sorted_list_seek(&d->rows, &list_ops, &item->key_hash),
+                       item);
     d->digest ^= item->hash;
 }
 
 static struct sorted_list_pos position_of(const struct digest *d, const struct digest_item *item)
 {
-    struct sorted_list_pos pos = sorted_list_from(&d->rows, &rule, &item->key_hash);
+    struct sorted_list_pos pos = sorted_list_seek(&d->rows, &list_ops, &item->key_hash);
 
     while (sorted_list_at(&d->rows, pos) != item)
         pos = sorted_list_next(&d->rows, pos);
@@ -60,20 +61,20 @@ static struct sorted_list_pos position_of(const struct digest *d, const struct d
 
 void digest_remove(struct digest *d, struct digest_item *item)
 {
-    sorted_list_remove(&d->rows, &rule, position_of(d, item));
+    sorted_list_remove(&d->rows, &list_ops, position_of(d, item));
     d->digest ^= item->hash;
 }
 
 void digest_replace(struct digest *d, struct digest_item *item, struct digest_item *old)
 {
-    sorted_list_replace(&d->rows, &rule, position_of(d, old), item);
+    sorted_list_replace(&d->rows, &list_ops, position_of(d, old), item);
     d->digest ^= old->hash ^ item->hash;
 }
 
-struct digest_item *digest_from(const struct digest *d, uint64_t key_hash,
+struct digest_item *digest_seek(const struct digest *d, uint64_t key_hash,
                                 struct digest_walk *ret_walk)
 {
-    struct sorted_list_pos pos = sorted_list_from(&d->rows, &rule, &key_hash);
+    struct sorted_list_pos pos = sorted_list_seek(&d->rows, &list_ops, &key_hash);
 
     if (ret_walk)
         *ret_walk = (struct digest_walk){.digest = d, .position = pos};
@@ -83,7 +84,7 @@ struct digest_item *digest_from(const struct digest *d, uint64_t key_hash,
 struct digest_item *digest_find(const struct digest *d, uint64_t key_hash,
                                 struct digest_walk *ret_walk)
 {
-    struct digest_item *item = digest_from(d, key_hash, ret_walk);
+    struct digest_item *item = digest_seek(d, key_hash, ret_walk);
 
     return item && item->key_hash == key_hash ? item : NULL;
 }
@@ -104,7 +105,7 @@ static struct sorted_list_pos position_after(const struct digest *d, uint64_t la
 {
     if (last < UINT64_MAX) {
         last++;
-        return sorted_list_from(&d->rows, &rule, &last);
+        return sorted_list_seek(&d->rows, &list_ops, &last);
     }
     return (struct sorted_list_pos){.chunk = d->rows.n};
 }
@@ -116,7 +117,7 @@ struct digest_sum digest_sum(const struct digest *d, uint32_t depth, uint64_t pr
     if (depth == 0)
         return (struct digest_sum){d->digest, d->rows.count};
     uint64_t digest =
-        sorted_list_checksum(&d->rows, &rule, sorted_list_from(&d->rows, &rule, &prefix),
+        sorted_list_checksum(&d->rows, &list_ops, sorted_list_seek(&d->rows, &list_ops, &prefix),
                              position_after(d, digest_last(depth, prefix)), &count);
     return (struct digest_sum){digest, count};
 }

@@ -53,7 +53,7 @@ struct digest_walk {
 struct digest_item *digest_find(const struct digest *d, uint64_t key_hash,
                                 struct digest_walk *ret_walk);
 /* Returns the first item at or after a key hash, or NULL. */
-struct digest_item *digest_from(const struct digest *d, uint64_t key_hash,
+struct digest_item *digest_seek(const struct digest *d, uint64_t key_hash,
                                 struct digest_walk *ret_walk);
 /* Advances the iterator and returns its item, or NULL at the end. */
 struct digest_item *digest_next(struct digest_walk *walk);

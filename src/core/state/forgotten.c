@@ -8,7 +8,7 @@ static bool has_host_lifetime(enum table_id table)
     return table_schema(table)->lifetime == LIFETIME_HOST;
 }
 
-bool forgotten_by_verdict(struct state *s, const struct row *verdict)
+bool forgotten_is_declared_by(struct state *s, const struct row *verdict)
 {
     struct verdict_row v;
     struct wire_error err;
@@ -23,10 +23,10 @@ bool forgotten_covers_row(struct state *s, const struct row *row)
         return false;
 
     struct bytes node = bytes_of(row->key.data, sizeof(struct ulid));
-    struct content *held = table_find(&s->table, TABLE_ID_VERDICT, row->ns, node);
-    const struct row *verdict = held ? content_row(held, &s->scratch) : NULL;
+    struct content *found = table_find(&s->table, TABLE_ID_VERDICT, row->ns, node);
+    const struct row *verdict = found ? content_row(found, &s->scratch) : NULL;
     return verdict && row->version.major <= verdict->version.major &&
-           forgotten_by_verdict(s, verdict);
+           forgotten_is_declared_by(s, verdict);
 }
 
 /* Drops the forgotten node's rows of one table, starting at `c`, up to the verdict's incarnation. */
@@ -45,14 +45,14 @@ static void drop_rows(struct state *s, struct content *c, const struct row *verd
     }
 }
 
-void forgotten_drop(struct state *s, const struct row *verdict)
+void forgotten_drop_rows(struct state *s, const struct row *verdict)
 {
-    if (verdict->table != TABLE_ID_VERDICT || !forgotten_by_verdict(s, verdict))
+    if (verdict->table != TABLE_ID_VERDICT || !forgotten_is_declared_by(s, verdict))
         return;
     for (unsigned i = 1; i < TABLE_COUNT; i++) {
         enum table_id table = (enum table_id)i;
 
         if (has_host_lifetime(table))
-            drop_rows(s, table_from(&s->table, table, verdict->ns, verdict->key), verdict);
+            drop_rows(s, table_seek(&s->table, table, verdict->ns, verdict->key), verdict);
     }
 }

@@ -12,7 +12,7 @@
 /* A single allocation: the three strings are stored consecutively in `bytes`. */
 struct journal_entry {
     int64_t at_ms;
-    struct bytes what, subject, text;
+    struct bytes kind, subject, text;
     uint8_t bytes[];
 };
 
@@ -47,12 +47,12 @@ static struct bytes copy_string(struct journal_entry *e, size_t *used, struct by
     return kept;
 }
 
-static struct journal_entry *entry_new(struct bytes what, struct bytes subject, struct bytes text)
+static struct journal_entry *entry_new(struct bytes kind, struct bytes subject, struct bytes text)
 {
-    struct journal_entry *e = mem_alloc(sizeof(*e) + what.len + subject.len + text.len);
+    struct journal_entry *e = mem_alloc(sizeof(*e) + kind.len + subject.len + text.len);
     size_t used = 0;
 
-    e->what = copy_string(e, &used, what);
+    e->kind = copy_string(e, &used, kind);
     e->subject = copy_string(e, &used, subject);
     e->text = copy_string(e, &used, text);
     return e;
@@ -60,7 +60,7 @@ static struct journal_entry *entry_new(struct bytes what, struct bytes subject, 
 
 static bool is_same(const struct journal_entry *a, const struct journal_entry *b)
 {
-    return bytes_equal(a->what, b->what) && bytes_equal(a->subject, b->subject) &&
+    return bytes_equal(a->kind, b->kind) && bytes_equal(a->subject, b->subject) &&
            bytes_equal(a->text, b->text);
 }
 
@@ -90,37 +90,37 @@ static void append_entry(struct journal *j, struct journal_entry *e)
 }
 
 __attribute__((format(printf, 4, 0))) static struct journal_entry *
-format_entry(int64_t at_ms, const char *what, struct bytes subject, const char *format,
+format_entry(int64_t at_ms, const char *kind, struct bytes subject, const char *format,
              va_list args)
 {
     struct arena mem = {0};
     struct bytes text = wire_text_format(&mem, EVENT_INFO_TEXT_MAX, format, args);
     struct journal_entry *e =
-        entry_new(wire_text_make(&mem, bytes_str(what), EVENT_INFO_WHAT_MAX),
-                  wire_text_make(&mem, subject, EVENT_INFO_SUBJECT_MAX), text);
+        entry_new(wire_text_sanitize(&mem, bytes_str(kind), EVENT_INFO_WHAT_MAX),
+                  wire_text_sanitize(&mem, subject, EVENT_INFO_SUBJECT_MAX), text);
 
     e->at_ms = at_ms;
     arena_deinit(&mem);
     return e;
 }
 
-void journal_add(struct journal *j, int64_t at_ms, const char *what, struct bytes subject,
+void journal_add(struct journal *j, int64_t at_ms, const char *kind, struct bytes subject,
                  const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    append_entry(j, format_entry(at_ms, what, subject, format, args));
+    append_entry(j, format_entry(at_ms, kind, subject, format, args));
     va_end(args);
 }
 
-void journal_add_once(struct journal *j, int64_t at_ms, const char *what, struct bytes subject,
+void journal_add_once(struct journal *j, int64_t at_ms, const char *kind, struct bytes subject,
                       const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    struct journal_entry *e = format_entry(at_ms, what, subject, format, args);
+    struct journal_entry *e = format_entry(at_ms, kind, subject, format, args);
     va_end(args);
     if (is_recent_duplicate(j, e))
         mem_free(e);
@@ -147,7 +147,7 @@ void journal_read(const struct journal *j, uint64_t after, uint32_t limit, struc
         items[i] = (struct event_info){
             .position = first + i,
             .at_ms = e->at_ms,
-            .what = arena_bytes(mem, e->what),
+            .what = arena_bytes(mem, e->kind),
             .subject = arena_bytes(mem, e->subject),
             .text = arena_bytes(mem, e->text),
         };

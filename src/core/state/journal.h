@@ -12,13 +12,13 @@ struct journal;
 
 struct journal *journal_new(void);
 void journal_free(struct journal *j);
-void journal_add(struct journal *j, int64_t at_ms, const char *what, struct bytes subject,
+void journal_add(struct journal *j, int64_t at_ms, const char *kind, struct bytes subject,
                  const char *format, ...) __attribute__((format(printf, 5, 6)));
 
 /* journal_add_once() skips an entry that equals one of the latest entries and follows it within this time. Use it
  * for events that several hosts detect concurrently. */
 #define JOURNAL_DEDUP_MS 30000
-void journal_add_once(struct journal *j, int64_t at_ms, const char *what, struct bytes subject,
+void journal_add_once(struct journal *j, int64_t at_ms, const char *kind, struct bytes subject,
                       const char *format, ...) __attribute__((format(printf, 5, 6)));
 
 /* Both read up to `limit` entries after position `after` into *ret, oldest first, allocated in `mem`. If there are

@@ -179,14 +179,14 @@ static bool get_newest(const struct loads *l, uint64_t key, kith_time now_us,
     return true;
 }
 
-bool loads_host(const struct loads *l, const struct ulid *node, kith_time now_us,
-                struct load_value *ret)
+bool loads_get_host(const struct loads *l, const struct ulid *node, kith_time now_us,
+                    struct load_value *ret)
 {
     return get_newest(l, loads_host_key(node), now_us, ret);
 }
 
-bool loads_endpoint(const struct loads *l, const struct ulid *node, const struct ulid *instance,
-                    kith_time now_us, struct load_value *ret)
+bool loads_get_endpoint(const struct loads *l, const struct ulid *node, const struct ulid *instance,
+                        kith_time now_us, struct load_value *ret)
 {
     return get_newest(l, loads_host_key(node) | loads_endpoint_key(instance), now_us, ret);
 }

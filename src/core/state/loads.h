@@ -51,10 +51,10 @@ void loads_put_direct(struct loads *l, uint64_t key, const struct load_value *lo
 
 /* These return the newer of the broadcast and the direct report. They return false if there is no report younger
  * than LOADS_TTL, or if `l` is NULL. */
-bool loads_host(const struct loads *l, const struct ulid *node, kith_time now_us,
-                struct load_value *ret);
-bool loads_endpoint(const struct loads *l, const struct ulid *node, const struct ulid *instance,
-                    kith_time now_us, struct load_value *ret);
+bool loads_get_host(const struct loads *l, const struct ulid *node, kith_time now_us,
+                    struct load_value *ret);
+bool loads_get_endpoint(const struct loads *l, const struct ulid *node, const struct ulid *instance,
+                        kith_time now_us, struct load_value *ret);
 
 /* Whether the host reports a stalled disk, and whether any host has done so within LOADS_TTL. */
 bool loads_host_is_stalled(const struct loads *l, const struct ulid *node, kith_time now_us);

@@ -131,7 +131,7 @@ void marks_clear(struct marks *m, enum mark which)
     *list = (struct mark_list){0};
 }
 
-void marks_sent(struct marks *m, struct marked *x, uint64_t token)
+void marks_set_in_flight(struct marks *m, struct marked *x, uint64_t token)
 {
     assert(!m->last || m->last->token <= token);
     remove_from_queue(m, x);
@@ -141,7 +141,7 @@ void marks_sent(struct marks *m, struct marked *x, uint64_t token)
     m->last = x;
 }
 
-void marks_stored(struct marks *m, uint64_t token)
+void marks_on_stored(struct marks *m, uint64_t token)
 {
     while (m->first && m->first->token <= token) {
         struct marked *x = m->first;
@@ -151,7 +151,7 @@ void marks_stored(struct marks *m, uint64_t token)
     }
 }
 
-void marks_failed(struct marks *m, uint64_t token)
+void marks_on_store_failed(struct marks *m, uint64_t token)
 {
     struct marked *next;
 

@@ -45,10 +45,10 @@ struct marked *marks_update(struct marks *m, struct content *c, bool dropped);
 void marks_remove(struct marks *m, enum mark which, struct marked *x);
 void marks_clear(struct marks *m, enum mark which);
 /* Records that `x` is in the store batch `token`, which must be the newest batch. */
-void marks_sent(struct marks *m, struct marked *x, uint64_t token);
+void marks_set_in_flight(struct marks *m, struct marked *x, uint64_t token);
 /* Records that the batches up to `token` are on disk. */
-void marks_stored(struct marks *m, uint64_t token);
+void marks_on_stored(struct marks *m, uint64_t token);
 /* Queues the rows of batch `token` and all later batches for storage again. */
-void marks_failed(struct marks *m, uint64_t token);
+void marks_on_store_failed(struct marks *m, uint64_t token);
 
 #endif

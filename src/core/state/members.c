@@ -39,7 +39,7 @@ struct accusation {
     uint64_t incarnation, stamp;
     kith_time grace_until_us; /* a stale verdict is ignored until this wall-clock time; else 0 */
     bool active;              /* neither deleted nor withdrawn */
-    bool permanent;           /* the verdict has `forgotten` set */
+    bool forgets;             /* the verdict has `forgotten` set */
 };
 
 struct members {
@@ -47,10 +47,10 @@ struct members {
     uint32_t *by_id; /* all node numbers, sorted by id */
     uint32_t *alive; /* numbers of the live nodes, unordered, for random picks */
     size_t capacity; /* of `by_id` and `alive` */
-    size_t count, alive_n, dead;
+    size_t count, alive_n, dead_n;
     struct ulid_index nodes, accusations;
     kith_time due_us;         /* members_expire() has no work before this wall-clock time */
-    kith_time start_us;       /* wall-clock start of MEMBERS_START_GRACE */
+    kith_time grace_start_us; /* wall-clock start of MEMBERS_START_GRACE */
     struct content *previous; /* keeps the row of the last `ret_before` valid */
     struct arena scratch;
 };
@@ -249,7 +249,7 @@ static void apply_verdict(struct members *m, struct node *n, const struct row *r
     a->grace_until_us =
         a->active && is_stale_verdict(m, n, row, &v, wall_us) ? wall_us + MEMBERS_REFUTE_GRACE : 0;
     m->due_us = a->grace_until_us ? kith_time_min(m->due_us, a->grace_until_us) : m->due_us;
-    a->permanent = v.forgotten;
+    a->forgets = v.forgotten;
     a->incarnation = row->version.major;
     a->stamp = row->version.minor;
 }
@@ -258,7 +258,7 @@ static void apply_verdict(struct members *m, struct node *n, const struct row *r
  * timestamp of that). `a` may be NULL, here and below. */
 static bool is_forgotten(const struct member *m, const struct accusation *a)
 {
-    return a && a->active && a->permanent && (!m->row || m->row->anew < a->stamp);
+    return a && a->active && a->forgets && (!m->row || m->row->anew < a->stamp);
 }
 
 static bool verdict_applies(const struct member *m, const struct accusation *a,
@@ -292,7 +292,7 @@ static kith_time restart_deadline_us(const struct members *m, const struct node 
         announced_us = kith_time_min(row->ended_ms * KITH_MS, n->member.changed_wall_us) +
                        row->back_ms * KITH_MS;
     if (n->alive_at_load)
-        grace_us = m->start_us + MEMBERS_START_GRACE;
+        grace_us = m->grace_start_us + MEMBERS_START_GRACE;
     return announced_us > grace_us ? announced_us : grace_us;
 }
 
@@ -312,7 +312,7 @@ kith_time members_restart_deadline(const struct members *m, const struct member 
 
 void members_finish_load(struct members *m, kith_time wall_us)
 {
-    m->start_us = wall_us;
+    m->grace_start_us = wall_us;
     for (struct node *n = first_node(m); n; n = node_at(m, n->next))
         n->alive_at_load = n->member.state == MEMBER_STATE_ALIVE;
 }
@@ -320,13 +320,13 @@ void members_finish_load(struct members *m, kith_time wall_us)
 void members_on_frame(struct members *m, const struct ulid *id, const struct ulid *boot,
                       kith_time wall_us)
 {
-    if (wall_us >= m->start_us + MEMBERS_START_GRACE)
+    if (wall_us >= m->grace_start_us + MEMBERS_START_GRACE)
         return;
     const struct node *n = (const struct node *)members_get(m, id);
 
     if (!n || !n->alive_at_load || !n->member.row || !ulid_equal(&n->member.row->boot, boot))
         return;
-    m->start_us = wall_us - MEMBERS_START_GRACE;
+    m->grace_start_us = wall_us - MEMBERS_START_GRACE;
     m->due_us = kith_time_min(m->due_us, wall_us);
 }
 
@@ -383,7 +383,7 @@ static void update_member_state(struct members *m, struct node *n, kith_time wal
         member->changed_wall_us = wall_us;
     update_restarting(m, n, wall_us);
     update_alive_list(m, n);
-    m->dead += (size_t)is_dead(member) - (size_t)was_dead;
+    m->dead_n += (size_t)is_dead(member) - (size_t)was_dead;
 }
 
 bool members_expire(struct members *m, kith_time wall_us, struct member *ret_before)
@@ -456,8 +456,8 @@ static struct node *find_or_add(struct members *m, const struct ulid *id)
     return n;
 }
 
-bool members_changed(struct members *m, const struct row *row, kith_time wall_us,
-                     struct member *ret_before)
+bool members_apply_row(struct members *m, const struct row *row, kith_time wall_us,
+                       struct member *ret_before)
 {
     struct ulid id;
 
@@ -528,14 +528,14 @@ const struct member *members_next(const struct members *m, const struct member *
     return n ? &n->member : NULL;
 }
 
-size_t members_alive(const struct members *m)
+size_t members_alive_count(const struct members *m)
 {
     return m->alive_n;
 }
 
-size_t members_dead(const struct members *m)
+size_t members_dead_count(const struct members *m)
 {
-    return m->dead;
+    return m->dead_n;
 }
 
 size_t members_count(const struct members *m)
@@ -543,7 +543,7 @@ size_t members_count(const struct members *m)
     return m->count;
 }
 
-uint32_t members_feature(const struct members *m)
+uint32_t members_feature_level(const struct members *m)
 {
     uint32_t lowest = UINT32_MAX;
 

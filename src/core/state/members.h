@@ -30,7 +30,7 @@ struct members;
 
 /*
  * The feature level of this release, advertised in its member row. A feature that earlier releases cannot read, or
- * would handle differently, is used only once all members have its level (members_feature()):
+ * would handle differently, is used only once all members have its level (members_feature_level()):
  *
  *   1  release 0.1
  *   2  stores and forwards rows that it cannot decode (core/state/merge.h)
@@ -94,8 +94,8 @@ void members_free(struct members *m);
 
 /* Applies a changed row of table member or verdict; other rows are ignored. Returns true if the member's row, state
  * or `forgotten` changed. *ret_before is then the member before the change, valid until the next call. */
-bool members_changed(struct members *m, const struct row *row, kith_time wall_us,
-                     struct member *ret_before);
+bool members_apply_row(struct members *m, const struct row *row, kith_time wall_us,
+                       struct member *ret_before);
 
 /* Handles one member whose restart time or grace period has expired, and returns true with *ret_before as above.
  * Call it until it returns false. */
@@ -120,13 +120,13 @@ const struct member *members_next(const struct members *m, const struct member *
 /* Picks a live member other than `except` uniformly at random. Returns NULL if there is none. */
 const struct member *members_pick_random(const struct members *m, struct rng *rng,
                                          const struct ulid *except);
-size_t members_alive(const struct members *m); /* count, including this host */
+size_t members_alive_count(const struct members *m); /* count, including this host */
 /* Count of dead members that have a row and are not forgotten. */
-size_t members_dead(const struct members *m);
+size_t members_dead_count(const struct members *m);
 size_t members_count(const struct members *m);
 /* Returns the lowest feature level among the members, ignoring those that have left or are forgotten; 0 if there are
  * none. */
-uint32_t members_feature(const struct members *m);
+uint32_t members_feature_level(const struct members *m);
 /* Returns the wall-clock time until which the member counts as restarting, or 0 if it is not restarting. */
 kith_time members_restart_deadline(const struct members *m, const struct member *member);
 /* A member can advertise several network paths. Path n consists of the n-th address of each role. Returns the number

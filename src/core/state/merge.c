@@ -151,7 +151,7 @@ static int compare_names(const struct row *a, const struct row *b, struct arena 
     return c != 0 ? c : compare_writes(a, b);
 }
 
-int row_order(const struct row *a, const struct row *b, struct arena *mem)
+int row_compare(const struct row *a, const struct row *b, struct arena *mem)
 {
     switch (table_rule(a->table)) {
     case RULE_IMMUTABLE:
@@ -226,7 +226,7 @@ static bool is_same_admission(const struct row *a, const struct row *b, struct a
            x.certificate.len && bytes_equal(x.certificate, y.certificate);
 }
 
-bool row_conflicts(const struct row *winner, const struct row *loser, struct arena *mem)
+bool row_is_conflict(const struct row *winner, const struct row *loser, struct arena *mem)
 {
     if (!keeps_conflicts(winner) || row_same_content(winner, loser) ||
         is_redundant_reseal(winner, loser, mem) || is_same_admission(winner, loser, mem))
@@ -250,24 +250,24 @@ static uint32_t seen_insert(struct seen_version *list, uint32_t n, struct seen_v
     return n + 1;
 }
 
-void row_set_ancestry(struct record *record, const struct row *held, struct arena *mem)
+void row_set_ancestry(struct record *record, const struct row *current, struct arena *mem)
 {
-    if (!held)
+    if (!current)
         return;
-    record->based_on = held->version;
-    record->based_on_origin = held->origin;
-    if (!keeps_conflicts(held))
+    record->based_on = current->version;
+    record->based_on_origin = current->origin;
+    if (!keeps_conflicts(current))
         return;
 
-    struct record before = decode_valid_record(held, mem);
+    struct record before = decode_valid_record(current, mem);
     struct seen_version *seen = arena_array(mem, SEEN_MAX, sizeof(*seen));
     uint32_t n = 0;
 
-    if (!ulid_equal(&held->origin, &record->origin))
-        n = seen_insert(seen, n, (struct seen_version){held->origin, held->version});
+    if (!ulid_equal(&current->origin, &record->origin))
+        n = seen_insert(seen, n, (struct seen_version){current->origin, current->version});
     for (uint32_t i = 0; i < before.seen_n; i++) {
         const struct ulid *origin = &before.seen[i].origin;
-        if (!ulid_equal(origin, &record->origin) && !ulid_equal(origin, &held->origin))
+        if (!ulid_equal(origin, &record->origin) && !ulid_equal(origin, &current->origin))
             n = seen_insert(seen, n, before.seen[i]);
     }
     record->seen = seen;

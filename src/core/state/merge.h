@@ -3,7 +3,7 @@
 /*
  * The rules for one row: what a valid record is, who may write it, and which of two records wins.
  *
- * row_order() is a total order over the records of one key, and a merge keeps the largest. That is a join, so it is
+ * row_compare() is a total order over the records of one key, and a merge keeps the largest. That is a join, so it is
  * commutative, associative and idempotent for any records. The order depends on the table:
  *
  * - own rows (member, instance, registration, session, command_event): incarnation, then sequence;
@@ -35,17 +35,17 @@
 int row_read(struct row *ret, struct bytes record, const struct ulid *cluster, struct arena *mem);
 
 /* Compares two versions of one row. Returns < 0 if `a` loses, 0 if they are identical, and > 0 if `a` wins. */
-int row_order(const struct row *a, const struct row *b, struct arena *mem);
+int row_compare(const struct row *a, const struct row *b, struct arena *mem);
 
 bool row_is_tombstone(const struct row *row);
 /* Whether both rows have the same value or are both tombstones, regardless of origin and version. */
 bool row_same_content(const struct row *a, const struct row *b);
 /* Whether the loser must be kept as a conflict: its table keeps conflicts, the values differ, and the winner's
  * writer had not seen it. */
-bool row_conflicts(const struct row *winner, const struct row *loser, struct arena *mem);
+bool row_is_conflict(const struct row *winner, const struct row *loser, struct arena *mem);
 
 /* Sets the causal history of a write that replaces `current` (which may be NULL): the fields based_on,
  * based_on_origin and seen. record->origin must be set. */
-void row_set_ancestry(struct record *record, const struct row *held, struct arena *mem);
+void row_set_ancestry(struct record *record, const struct row *current, struct arena *mem);
 
 #endif

@@ -12,12 +12,12 @@
 /* The signature fields of a member row. `signs_since` is the first incarnation in which the node signed. */
 struct signer {
     struct key32 key;
-    uint64_t since, incarnation;
+    uint64_t signs_since, incarnation;
 };
 
 struct owners {
     uint8_t secret[SIGNATURE_SECRET_BYTES];
-    uint64_t since;
+    uint64_t signs_since;
     struct signature_cache *cache; /* owned, unless the contents are shared */
     struct content *member;        /* reference to the member row of the last lookup, or NULL */
     struct signer signer;          /* cached from `member` */
@@ -148,7 +148,7 @@ static bool is_before_collection(const struct state *s, int64_t signed_ms)
     return signed_ms <= s->collected_ms && signed_ms <= s->confirmed_ms;
 }
 
-int owners_evaluate(struct state *s, const struct row *row, bool is_held, bool trusted)
+int owners_verify_row(struct state *s, const struct row *row, bool is_held, bool trusted)
 {
     struct signer signer;
     int64_t signed_ms;
@@ -156,7 +156,7 @@ int owners_evaluate(struct state *s, const struct row *row, bool is_held, bool t
     arena_reset(&s->owners->mem);
     if (!find_signer(s, &row->origin, &signer))
         return is_member_row(row) ? verify_first_member_row(s, row) : 0;
-    if (row->version.major < signer.since)
+    if (row->version.major < signer.signs_since)
         return 0;
 
     int r = verify_row(s->owners, row, &signer, &signed_ms);
@@ -168,7 +168,7 @@ int owners_evaluate(struct state *s, const struct row *row, bool is_held, bool t
     struct signer other;
     /* An earlier release that starts from an old copy of its data directory may reach exactly the same incarnation. */
     bool is_later = row->version.major + is_member_row(row) > signer.incarnation &&
-                    row->version.major <= signer.incarnation + STATE_INCARNATION_LEAP;
+                    row->version.major <= signer.incarnation + STATE_INCARNATION_JUMP_MAX;
     if (r != SIGNATURE_NONE || !is_later ||
         (is_member_row(row) && read_signer(s->owners, row, &other)))
         return refuse_row(s, row, OWNERS_FORGED);
@@ -200,7 +200,7 @@ static struct content *next_row_of_node(struct state *s, const struct ulid *node
         if (++table == TABLE_COUNT)
             return NULL;
         c = owners_table_is_signed((enum table_id)table)
-                ? table_from(&s->table, (enum table_id)table, ns, ulid_bytes(node))
+                ? table_seek(&s->table, (enum table_id)table, ns, ulid_bytes(node))
                 : NULL;
     }
     return c;
@@ -217,13 +217,13 @@ static void drop_forged(struct state *s, const struct ulid *node)
     for (struct content *c = next_row_of_node(s, node, NULL); c; c = next_row_of_node(s, node, c)) {
         arena_reset(&s->owners->mem);
         content_read(c, &row);
-        if (row.version.major >= signer.since && !is_member_row(&row) &&
+        if (row.version.major >= signer.signs_since && !is_member_row(&row) &&
             verify_row(s->owners, &row, &signer, &signed_ms) != 0)
             state_drop(s, c);
     }
 }
 
-void owners_accepted(struct state *s, const struct row *row, struct content *old)
+void owners_on_row_accepted(struct state *s, const struct row *row, struct content *old)
 {
     struct owners *o = s->owners;
     struct signer now, before;
@@ -234,13 +234,13 @@ void owners_accepted(struct state *s, const struct row *row, struct content *old
     owners_sign(s);
 
     bool signs = read_signer(o, row, &now);
-    uint64_t since = signs ? now.since : row->version.major + 1;
+    uint64_t since = signs ? now.signs_since : row->version.major + 1;
     /* This host has lost its state, and has received its member row from before the loss. */
-    if (ulid_equal(&row->origin, &s->config.self) && since > o->since)
-        o->since = since;
+    if (ulid_equal(&row->origin, &s->config.self) && since > o->signs_since)
+        o->signs_since = since;
     if (old)
         content_read(old, &previous);
-    if (signs && (!old || !read_signer(o, &previous, &before) || before.since > since))
+    if (signs && (!old || !read_signer(o, &previous, &before) || before.signs_since > since))
         drop_forged(s, &row->origin);
 }
 
@@ -304,22 +304,22 @@ void owners_sign(struct state *s)
 
 void owners_supersede(struct state *s, const struct row *refused)
 {
-    const struct row *held = state_held(s, refused->table, refused->key);
+    const struct row *current = state_get_any(s, refused->table, refused->key);
     struct row tombstone = {.table = refused->table,
                             .key = refused->key,
                             .flags = ROW_TOMBSTONE,
                             .expires_ms = refused->expires_ms};
 
-    state_rewrite(s, held ? held : &tombstone);
+    state_rewrite(s, current ? current : &tombstone);
 }
 
-void owners_describe(const struct state *s, struct member_row *row)
+void owners_fill_member_row(const struct state *s, struct member_row *row)
 {
     if (!s->owners)
         return;
     memcpy(row->signer.b, s->owners->secret + SIGNATURE_SECRET_BYTES - sizeof(row->signer.b),
            sizeof(row->signer.b));
-    row->signs_since = s->owners->since;
+    row->signs_since = s->owners->signs_since;
 }
 
 /* ---- start ---- */
@@ -334,7 +334,7 @@ static void rewrite_own_rows(struct state *s)
     for (struct content *c = next_row_of_node(s, self, NULL); c; c = next_row_of_node(s, self, c)) {
         arena_reset(&s->owners->mem);
         content_read(c, &row);
-        if (!is_member_row(&row) && (row.version.major < s->owners->since ||
+        if (!is_member_row(&row) && (row.version.major < s->owners->signs_since ||
                                      !signature_is_present(row.record, &s->owners->mem)))
             state_rewrite(s, &row);
     }
@@ -350,9 +350,10 @@ void owners_start(struct state *s, const uint8_t secret[SIGNATURE_SECRET_BYTES])
     o->cache = s->config.shared ? contents_signature_cache(s->config.shared)
                                 : mem_alloc(sizeof(*o->cache));
     if (find_signer(s, &s->config.self, &before)) {
-        o->since = before.since;
-    } else if (state_held(s, TABLE_ID_MEMBER, self) || state_held(s, TABLE_ID_VERDICT, self)) {
-        o->since = s->config.incarnation;
+        o->signs_since = before.signs_since;
+    } else if (state_get_any(s, TABLE_ID_MEMBER, self) ||
+               state_get_any(s, TABLE_ID_VERDICT, self)) {
+        o->signs_since = s->config.incarnation;
         for (struct row member = {0}; state_walk(s, TABLE_ID_MEMBER, &member);)
             drop_forged(s, &member.origin);
     }

@@ -36,7 +36,7 @@ bool owners_table_is_signed(enum table_id table);
  * start with signatures, it verifies the stored rows and rewrites this host's own rows. */
 void owners_start(struct state *s, const uint8_t secret[SIGNATURE_SECRET_BYTES]);
 /* Sets the signature fields of this peer's member row. */
-void owners_describe(const struct state *s, struct member_row *row);
+void owners_fill_member_row(const struct state *s, struct member_row *row);
 /* Signs all unsigned local writes to own tables. Rows that callers read earlier stay valid, in their unsigned form. */
 void owners_sign(struct state *s);
 
@@ -55,7 +55,7 @@ struct refused_row {
 };
 
 /* Returns the rows that state_merge() has refused for these reasons in this step and since the last call, oldest
- * first, or NULL. They are valid until the next state_clock(). */
+ * first, or NULL. They are valid until the next state_begin_step(). */
 const struct refused_row *owners_take_refused(struct state *s);
 /* Like state_merge(), for a record that was confirmed as genuine. Accepts a replayed row, and also an unsigned
  * member row, after which the node's other rows are accepted. Never accepts a forged row. */

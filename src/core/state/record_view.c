@@ -80,7 +80,7 @@ static void read_origin(struct reader *r, struct ulid *ret)
     memcpy(ret->b, r->at - sizeof(ret->b), sizeof(ret->b));
 }
 
-void record_view(struct row *ret)
+void record_view_parse(struct row *ret)
 {
     struct reader r = {ret->record.data, ret->record.data + ret->record.len};
 

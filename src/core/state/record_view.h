@@ -8,6 +8,6 @@
 #include "core/state/state.h"
 
 /* Fills in version, origin, flags and expires_ms from ret->record, which the caller must set. */
-void record_view(struct row *ret);
+void record_view_parse(struct row *ret);
 
 #endif

@@ -47,12 +47,13 @@ static uint64_t digest_of(const struct event_start *start)
 }
 
 void restore_start(struct restore *r, struct turn *t, const struct event_start *start,
-                   struct bytes done)
+                   struct bytes last_digest)
 {
     if (start->restored_n == 0)
         return;
     r->digest = digest_of(start);
-    if (done.len == sizeof(r->digest) && memcmp(done.data, &r->digest, sizeof(r->digest)) == 0) {
+    if (last_digest.len == sizeof(r->digest) &&
+        memcmp(last_digest.data, &r->digest, sizeof(r->digest)) == 0) {
         effect_log(t->out, LOG_WARN_, "this backup was already restored here: remove --restore");
         return;
     }
@@ -67,7 +68,8 @@ struct tally {
     size_t restored, up_to_date, skipped;
 };
 
-static void restore_record(struct turn *t, struct bytes bytes, bool alone, struct tally *tally)
+static void restore_record(struct turn *t, struct bytes bytes, bool authoritative,
+                           struct tally *tally)
 {
     struct arena mem = {0};
     struct record record;
@@ -76,7 +78,7 @@ static void restore_record(struct turn *t, struct bytes bytes, bool alone, struc
     if (record_decode(&record, bytes, &mem, &err) != 0 ||
         table_schema(record.table)->lifetime != LIFETIME_DURABLE)
         ; /* not restorable, so not counted */
-    else if (!alone && !state_held(t->state, record.table, record.key))
+    else if (!authoritative && !state_get_any(t->state, record.table, record.key))
         tally->skipped++;
     else if (state_merge(t->state, bytes) == STATE_DONE)
         tally->restored++;
@@ -85,18 +87,18 @@ static void restore_record(struct turn *t, struct bytes bytes, bool alone, struc
     arena_deinit(&mem);
 }
 
-static void restore_all(struct restore *r, struct turn *t, bool alone)
+static void restore_all(struct restore *r, struct turn *t, bool authoritative)
 {
     struct tally tally = {0};
 
     for (size_t i = 0; i < r->records_n; i++)
-        restore_record(t, r->records[i], alone, &tally);
+        restore_record(t, r->records[i], authoritative, &tally);
     state_put_local(t->state, bytes_str(RESTORE_LOCAL), bytes_of(&r->digest, sizeof(r->digest)));
     effect_log(t->out, LOG_INFO_,
                "%s: %zu rows of the backup were restored, %zu were already up to date, %zu that "
                "the cluster does not have were skipped",
-               alone ? "no other host has the cluster state, so the backup is used"
-                     : "other hosts are alive, and their state takes precedence",
+               authoritative ? "no other host has the cluster state, so the backup is used"
+                             : "other hosts are alive, and their state takes precedence",
                tally.restored, tally.up_to_date, tally.skipped);
     journal_add(t->journal, t->wall_us / KITH_MS, "restored", bytes_str("registry"),
                 "%zu rows restored, %zu already present, %zu skipped", tally.restored,
@@ -131,12 +133,12 @@ static bool is_new_cluster(const struct state *state)
            !state_first(state, TABLE_ID_SERVICE, all) && !has_collected(state);
 }
 
-void restore_time(struct restore *r, struct turn *t, bool compared)
+void restore_on_timer(struct restore *r, struct turn *t, bool compared)
 {
     if (r->records_n == 0 || t->now_us < r->next_check_us)
         return;
-    bool others = members_alive(r->members) > 1, joined = !ulid_is_zero(&t->post->cluster);
-    uint64_t merged = state_merged(t->state, STATE_DONE);
+    bool others = members_alive_count(r->members) > 1, joined = !ulid_is_zero(&t->post->cluster);
+    uint64_t merged = state_merge_count(t->state, STATE_DONE);
 
     if (r->began_us == 0) /* start counting now: no frames could arrive during loading */
         r->began_us = r->quiet_since_us = t->now_us;
@@ -149,7 +151,7 @@ void restore_time(struct restore *r, struct turn *t, bool compared)
     if (others && compared && t->now_us - r->quiet_since_us >= RESTORE_QUIET)
         restore_all(r, t, is_new_cluster(t->state));
     else if (!others && t->now_us - r->began_us >= RESTORE_ALONE)
-        restore_all(r, t, /* alone= */ true);
+        restore_all(r, t, /* authoritative= */ true);
 }
 
 kith_time restore_deadline(const struct restore *r)

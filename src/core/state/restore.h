@@ -35,9 +35,9 @@ void restore_free(struct restore *r);
  * empty. */
 #define RESTORE_LOCAL "node/restored"
 void restore_start(struct restore *r, struct turn *t, const struct event_start *start,
-                   struct bytes done);
+                   struct bytes last_digest);
 /* `compared`: an anti-entropy comparison with another peer has finished since startup. */
-void restore_time(struct restore *r, struct turn *t, bool compared);
+void restore_on_timer(struct restore *r, struct turn *t, bool compared);
 kith_time restore_deadline(const struct restore *r); /* KITH_NEVER: there is nothing to restore */
 
 #endif

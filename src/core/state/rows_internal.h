@@ -10,6 +10,6 @@ const struct table *state_table(const struct state *s);
 /* Like state_row_token(), for a content in the table. */
 uint64_t state_content_token(const struct state *s, struct content *c);
 /* Whether the state holds a different version of the row in `record`. Call after merging `record`. */
-bool state_holds_other(struct state *s, struct bytes record, uint64_t *ret_key_hash);
+bool state_has_other_version(struct state *s, struct bytes record, uint64_t *ret_key_hash);
 
 #endif

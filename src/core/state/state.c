@@ -34,7 +34,7 @@ void state_free(struct state *s)
     mem_free(s);
 }
 
-void state_clock(struct state *s, kith_time wall_us, kith_time now_us)
+void state_begin_step(struct state *s, kith_time wall_us, kith_time now_us)
 {
     kith_time back_us = s->wall_us + (now_us - s->now_us) - wall_us;
 
@@ -119,7 +119,7 @@ static struct content *insert_row(struct state *s, const struct row *row, struct
     if (old)
         remove_from_timelines(s, old);
     table_put(&s->table, c, old);
-    batch_replaced(&s->batch, c); /* also cancels a pending deletion of this key from disk */
+    batch_on_row_replaced(&s->batch, c); /* also cancels a pending deletion of this key from disk */
     add_to_timelines(s, row, c);
     observe_sequence(s, row);
     return c;
@@ -143,7 +143,7 @@ void state_drop(struct state *s, struct content *c)
     table_drop(&s->table, c);
     marks_remove(marks, MARK_PUSH, marks_find(marks, c));
     (void)marks_add(marks, MARK_CHANGE, c, /* dropped= */ true);
-    batch_store(&s->batch, c, /* dropped= */ true);
+    batch_add_row(&s->batch, c, /* dropped= */ true);
 }
 
 /* ---- the common write path ---- */
@@ -158,12 +158,12 @@ void state_accept(struct state *s, const struct row *row, struct content *old, b
     struct content *c = insert_row(s, row, old);
 
     (void)marks_add(&s->batch.marks, MARK_CHANGE, c, /* dropped= */ false);
-    batch_store(&s->batch, c, /* dropped= */ false);
+    batch_add_row(&s->batch, c, /* dropped= */ false);
     if (own)
         (void)marks_add(&s->batch.marks, MARK_PUSH, c, /* dropped= */ false);
-    forgotten_drop(s, row);
+    forgotten_drop_rows(s, row);
     if (s->owners)
-        owners_accepted(s, row, old);
+        owners_on_row_accepted(s, row, old);
 }
 
 struct content *state_find(const struct state *s, const struct row *row)
@@ -193,13 +193,13 @@ int state_load(struct state *s, struct bytes record)
     arena_reset(&s->scratch);
     if (state_read(s, &row, record) != 0)
         return STATE_BAD;
-    struct content *held = state_find(s, &row);
-    if (held && row_order(&row, content_row(held, &s->scratch), &s->scratch) <= 0)
+    struct content *current = state_find(s, &row);
+    if (current && row_compare(&row, content_row(current, &s->scratch), &s->scratch) <= 0)
         return 0;
     if (table_rule(row.table) != RULE_OWN &&
         hlc_observe(&s->hlc, row.version.minor, s->wall_us) != 0)
         s->has_future_rows = true; /* keep it: it was accepted before. See state_repair_stamps() */
-    (void)insert_row(s, &row, held);
+    (void)insert_row(s, &row, current);
     return 0;
 }
 
@@ -292,7 +292,7 @@ bool state_take_push(struct state *s, struct buf *ret)
     return batch_take_push(&s->batch, ret);
 }
 
-size_t state_unpushed(struct state *s, const struct bytes **ret)
+size_t state_list_unpushed(struct state *s, const struct bytes **ret)
 {
     owners_sign(s);
 
@@ -314,7 +314,7 @@ uint64_t state_row_token(const struct state *s, const struct row *row)
         return 0;
     return row->content && state_find(s, row) == row->content
                ? batch_token_of(&s->batch, row->content)
-               : batch_unstored(&s->batch);
+               : batch_unstored_token(&s->batch);
 }
 
 uint64_t state_content_token(const struct state *s, struct content *c)
@@ -328,9 +328,9 @@ uint64_t state_content_token(const struct state *s, struct content *c)
     return ulid_equal(&row.origin, &s->config.self) ? token : 0;
 }
 
-uint64_t state_unstored(const struct state *s)
+uint64_t state_unstored_token(const struct state *s)
 {
-    return batch_unstored(&s->batch);
+    return batch_unstored_token(&s->batch);
 }
 
 uint64_t state_store_backlog(const struct state *s)
@@ -338,14 +338,14 @@ uint64_t state_store_backlog(const struct state *s)
     return batch_backlog(&s->batch);
 }
 
-void state_stored(struct state *s, uint64_t token)
+void state_on_stored(struct state *s, uint64_t token)
 {
-    batch_stored(&s->batch, token);
+    batch_on_stored(&s->batch, token);
 }
 
-void state_store_failed(struct state *s, uint64_t token)
+void state_on_store_failed(struct state *s, uint64_t token)
 {
-    batch_failed(&s->batch, token, s->wall_us);
+    batch_on_failed(&s->batch, token, s->wall_us);
 }
 
 void state_storage_key(struct buf *out, enum table_id table, struct bytes ns, struct bytes key)
@@ -359,7 +359,7 @@ void state_storage_key(struct buf *out, enum table_id table, struct bytes ns, st
 
 #define COLLECTED_ROW_NAME "tombstones/collected"
 
-size_t state_tombstones(const struct state *s)
+size_t state_tombstone_count(const struct state *s)
 {
     return s->tombstones.count;
 }
@@ -369,7 +369,7 @@ uint64_t state_late_tombstones(const struct state *s)
     return s->late_tombstones;
 }
 
-uint64_t state_tombstones_until(const struct state *s, int64_t until_ms, uint64_t *ret_count)
+uint64_t state_tombstone_digest(const struct state *s, int64_t until_ms, uint64_t *ret_count)
 {
     struct digest_sum sum = timeline_sum(&s->tombstones, until_ms);
 
@@ -377,13 +377,13 @@ uint64_t state_tombstones_until(const struct state *s, int64_t until_ms, uint64_
     return sum.digest;
 }
 
-void state_confirm(struct state *s, int64_t until_ms)
+void state_confirm_tombstones(struct state *s, int64_t until_ms)
 {
     if (until_ms > s->confirmed_ms)
         s->confirmed_ms = until_ms;
 }
 
-int64_t state_collected(const struct state *s)
+int64_t state_collected_ms(const struct state *s)
 {
     return s->collected_ms;
 }
@@ -394,7 +394,8 @@ size_t state_collect_late(struct state *s)
     size_t n = 0;
 
     arena_reset(&s->scratch);
-    for (; s->collected_ms > 0 && (c = timeline_due(&s->tombstones, s->collected_ms)) != NULL; n++)
+    for (; s->collected_ms > 0 && (c = timeline_first_due(&s->tombstones, s->collected_ms)) != NULL;
+         n++)
         state_drop(s, c);
     return n;
 }
@@ -432,11 +433,11 @@ void state_load_collected(struct state *s, struct bytes name, struct bytes value
 
 /* ---- time ---- */
 
-void state_time(struct state *s)
+void state_on_timer(struct state *s)
 {
     struct content *c;
 
-    while ((c = timeline_due(&s->expiries, s->wall_us / KITH_MS)) != NULL)
+    while ((c = timeline_first_due(&s->expiries, s->wall_us / KITH_MS)) != NULL)
         state_drop(s, c);
     conflicts_expire(&s->conflicts, &s->table, &s->batch,
                      (s->wall_us - conflicts_keep_us(s)) / KITH_MS);
@@ -467,7 +468,7 @@ kith_time state_clock_skew(const struct state *s)
     return clocks_skew(&s->clocks);
 }
 
-bool state_clock_ahead(const struct state *s)
+bool state_is_clock_ahead(const struct state *s)
 {
-    return clocks_ahead(&s->clocks, s->wall_us);
+    return clocks_is_ahead(&s->clocks, s->wall_us);
 }

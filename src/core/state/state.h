@@ -50,8 +50,8 @@ struct row {
 struct contents;
 
 struct contents *contents_new(void);
-void contents_free(struct contents *all);
-size_t contents_count(const struct contents *all);
+void contents_free(struct contents *pool);
+size_t contents_count(const struct contents *pool);
 
 struct state_config {
     struct ulid cluster;
@@ -66,7 +66,7 @@ void state_free(struct state *s);
 
 /* Call at the start of every step; it invalidates the rows returned earlier. `now_us` is monotonic, and reveals
  * steps of the wall clock. */
-void state_clock(struct state *s, kith_time wall_us, kith_time now_us);
+void state_begin_step(struct state *s, kith_time wall_us, kith_time now_us);
 /* Call these when a hello reveals the cluster id, and when a refutation raises this host's incarnation. */
 void state_set_cluster(struct state *s, const struct ulid *cluster);
 void state_set_incarnation(struct state *s, uint64_t incarnation);
@@ -78,7 +78,7 @@ int state_load(struct state *s, struct bytes record);
 
 /* The largest plausible increase over a member's known incarnation. Restarts and refutations cannot explain more,
  * and a verdict at an arbitrarily high incarnation could not be refuted. */
-#define STATE_INCARNATION_LEAP (UINT64_C(1) << 20)
+#define STATE_INCARNATION_JUMP_MAX (UINT64_C(1) << 20)
 
 enum state_result {
     STATE_DONE,
@@ -132,7 +132,7 @@ int state_draft(struct state *s, enum table_id table, struct bytes key, struct b
 int state_commit_draft(struct state *s, struct bytes record);
 /* Whether the record's timestamp is too far ahead of the local clock to be committed. Also true for a malformed
  * record. */
-bool state_is_ahead(const struct state *s, struct bytes record);
+bool state_is_record_ahead(const struct state *s, struct bytes record);
 /* Whether the state holds this record or a version that wins over it. Also true for an invalid record, which can
  * never be held. */
 bool state_includes(struct state *s, struct bytes record);
@@ -142,19 +142,19 @@ void state_observe_draft(struct state *s, struct bytes record);
 /* Merges a record from another peer. Returns 0 if it won and is now held, else an enum state_result. An immutable
  * row converges on its first version: a later, different value returns STATE_IMMUTABLE and is kept as a conflict. */
 int state_merge(struct state *s, struct bytes record);
-/* Calls state_merge() for each record of a `rows` payload, and returns how many won. state_merged() counts the
+/* Calls state_merge() for each record of a `rows` payload, and returns how many won. state_merge_count() counts the
  * individual results. *ret_ok is false if the payload is malformed. */
 size_t state_merge_rows(struct state *s, struct bytes payload, bool *ret_ok);
 /* Returns how many merges have had this result since startup. STATE_DONE counts the records that won. */
-uint64_t state_merged(const struct state *s, enum state_result result);
+uint64_t state_merge_count(const struct state *s, enum state_result result);
 
-/* Returns NULL if the row is missing or a tombstone. Rows stay valid until the next state_clock(), even if they are
- * replaced in the meantime. */
+/* Returns NULL if the row is missing or a tombstone. Rows stay valid until the next state_begin_step(), even if they
+ * are replaced in the meantime. */
 const struct row *state_get(const struct state *s, enum table_id table, struct bytes key);
 /* Like state_get(), but fills *ret instead of allocating. Returns false if there is no row. */
 bool state_get_into(const struct state *s, enum table_id table, struct bytes key, struct row *ret);
 /* Like state_get(), but also returns tombstones. */
-const struct row *state_held(const struct state *s, enum table_id table, struct bytes key);
+const struct row *state_get_any(const struct state *s, enum table_id table, struct bytes key);
 /* Whether the key has a tombstone. */
 bool state_is_deleted(const struct state *s, enum table_id table, struct bytes key);
 /* Returns the major version (epoch or incarnation) of the held row or tombstone, or 0 if there is none. A write
@@ -164,11 +164,11 @@ uint64_t state_major(const struct state *s, enum table_id table, struct bytes ke
 const struct row *state_first(const struct state *s, enum table_id table, struct bytes prefix);
 const struct row *state_next(const struct state *s, const struct row *row, struct bytes prefix);
 /* The same iteration, including tombstones. */
-const struct row *state_first_held(const struct state *s, enum table_id table, struct bytes prefix);
-const struct row *state_next_held(const struct state *s, const struct row *row,
-                                  struct bytes prefix);
+const struct row *state_first_any(const struct state *s, enum table_id table, struct bytes prefix);
+const struct row *state_next_any(const struct state *s, const struct row *row, struct bytes prefix);
 /* Iterates over a table without allocating, skipping tombstones. Fills *row with the first row if row->content is
- * NULL, else with the next row. Returns false at the end. The row's data stays valid until the next state_clock(). */
+ * NULL, else with the next row. Returns false at the end. The row's data stays valid until the next
+ * state_begin_step(). */
 bool state_walk(const struct state *s, enum table_id table, struct row *row);
 /* state_digests() XORs the hash of each row and tombstone of a table into `ret`, indexed by the top eight bits of
  * the key hash. Two peers with an equal digest hold the same rows in that bucket. */
@@ -178,7 +178,7 @@ size_t state_count(const struct state *s);    /* rows, tombstones included */
 uint64_t state_digest(const struct state *s); /* equal on peers that hold the same rows */
 
 /* Rows that changed since the last call, oldest first, each once; deleted ones as tombstones. The list
- * is borrowed until the next call, its rows until the next state_clock(). Returns how many. */
+ * is borrowed until the next call, its rows until the next state_begin_step(). Returns how many. */
 size_t state_take_changes(struct state *s, const struct row *const **ret);
 
 /* Returns the token (sequence number) of the batch being collected, so that effects can wait for the batch before it
@@ -186,7 +186,7 @@ size_t state_take_changes(struct state *s, const struct row *const **ret);
 uint64_t state_token(const struct state *s);
 /* Returns the token of the newest batch that is not on disk, or 0 if there is none. An effect that may expose any
  * row must wait for this token. */
-uint64_t state_unstored(const struct state *s);
+uint64_t state_unstored_token(const struct state *s);
 /* Returns the number of batches that are not on disk, including the batch being collected. */
 uint64_t state_store_backlog(const struct state *s);
 void state_put_local(struct state *s, struct bytes name,
@@ -196,16 +196,16 @@ bool state_take_batch(struct state *s, struct effects *out);
 /* Takes the next records to push, as one encoded `rows` payload of bounded size. Returns false if none are left. */
 bool state_take_push(struct state *s, struct buf *ret);
 /* Lists the records that await a push, without taking them, and returns their number. *ret is valid until the next
- * state_clock(). */
-size_t state_unpushed(struct state *s, const struct bytes **ret);
+ * state_begin_step(). */
+size_t state_list_unpushed(struct state *s, const struct bytes **ret);
 /* Returns the token of the batch that must be on disk before this row is sent, or 0. For code that bypasses the push
  * list. Only local writes wait: other rows are already on their writers' disks. */
 uint64_t state_row_token(const struct state *s, const struct row *row);
 /* Records that the batches up to and including `token` are on disk (EVENT_STORED). */
-void state_stored(struct state *s, uint64_t token);
+void state_on_stored(struct state *s, uint64_t token);
 /* Records a storage failure. The rows of this batch and all later ones stay in memory and go into the next batch,
  * which is retried automatically (see state_deadline_wall()). */
-void state_store_failed(struct state *s, uint64_t token);
+void state_on_store_failed(struct state *s, uint64_t token);
 
 /* Appends a record's storage key, made of table, namespace and key. The store treats it as opaque. */
 void state_storage_key(struct buf *out, enum table_id table, struct bytes ns, struct bytes key);
@@ -223,31 +223,31 @@ bool state_load_conflict(struct state *s, struct bytes name, struct bytes value)
 
 /* Returns the number of tombstones. They are indexed by deletion time, and stay until every host that may have a
  * stale copy has the tombstone (src/core/gossip/membership/tombstone_gc.h). */
-size_t state_tombstones(const struct state *s);
+size_t state_tombstone_count(const struct state *s);
 /* state_late_tombstones() counts the tombstones that were merged at least this long after the deletion, by the local
  * clock. */
 #define STATE_LATE_TOMBSTONE (10 * KITH_SEC)
 uint64_t state_late_tombstones(const struct state *s);
 /* Returns the XOR of the hashes of the tombstones up to `until_ms`, and their number in *ret_count. */
-uint64_t state_tombstones_until(const struct state *s, int64_t until_ms, uint64_t *ret_count);
+uint64_t state_tombstone_digest(const struct state *s, int64_t until_ms, uint64_t *ret_count);
 /* Records that this host has confirmed its tombstones up to `until_ms` to other hosts. New local deletions get later
  * times. */
-void state_confirm(struct state *s, int64_t until_ms);
+void state_confirm_tombstones(struct state *s, int64_t until_ms);
 /* Garbage-collects the tombstones up to `until_ms`, and returns their number. Such tombstones are afterwards
  * accepted only if they replace a held row. */
 size_t state_collect(struct state *s, int64_t until_ms);
-int64_t state_collected(const struct state *s); /* the latest `until_ms` collected; 0: never */
+int64_t state_collected_ms(const struct state *s); /* the latest `until_ms` collected; 0: never */
 /* Drops tombstones that were accepted after their period was collected, because they replaced a stale row that had
  * arrived late. Other hosts reject them, so they would never be confirmed. Returns their number. */
 size_t state_collect_late(struct state *s);
 /* Permanently drops all rows except members, verdicts, admissions and voters, which are needed to reach and
  * authenticate other hosts and to know who votes. The removals are not replicated. */
 void state_start_empty(struct state *s);
-/* Loads a stored local row if it holds the value of state_collected(). */
+/* Loads a stored local row if it holds the value of state_collected_ms(). */
 void state_load_collected(struct state *s, struct bytes name, struct bytes value);
 
 /* Drops expired rows and conflicts, and repairs timestamps after a clock correction. */
-void state_time(struct state *s);
+void state_on_timer(struct state *s);
 kith_time state_deadline_wall(const struct state *s); /* wall clock, or KITH_NEVER */
 /* Records a current reading of another peer's clock (probe_ack.wall_ms). */
 void state_add_clock_sample(struct state *s, const struct ulid *node, int64_t wall_ms);
@@ -255,8 +255,8 @@ void state_add_clock_sample(struct state *s, const struct ulid *node, int64_t wa
  * is within HLC_MAX_AHEAD. */
 kith_time state_clock_skew(const struct state *s);
 /* Whether this peer's clock is more than HLC_MAX_AHEAD ahead of the majority. Writes to tables ordered by timestamp
- * then fail, except admissions; placements and verdicts are still written. Once the clock is corrected, state_time()
- * restamps the rows that other hosts rejected. */
-bool state_clock_ahead(const struct state *s);
+ * then fail, except admissions; placements and verdicts are still written. Once the clock is corrected,
+ * state_on_timer() restamps the rows that other hosts rejected. */
+bool state_is_clock_ahead(const struct state *s);
 
 #endif

@@ -5,7 +5,7 @@
  * peers, state_write.c decides about local writes and their versions, state_read.c finds rows, forgotten.c drops the
  * rows that a node left behind, and owners.c signs and verifies. Internal to these files.
  *
- * Every write takes the same path, whether it is local or from another peer: row_read() validates it, row_order()
+ * Every write takes the same path, whether it is local or from another peer: row_read() validates it, row_compare()
  * decides, and state_accept() inserts it.
  */
 #include "core/state/batch.h"
@@ -23,7 +23,7 @@ struct state {
     struct hlc hlc;
     bool has_future_rows;      /* rows with timestamps too far ahead were accepted */
     kith_time ran_ahead_us;    /* how far ahead the clock of recent timestamps was; 0 if unknown */
-    kith_time wall_us, now_us; /* see state_clock() */
+    kith_time wall_us, now_us; /* see state_begin_step() */
     struct clocks clocks;
     struct table table;
     struct blocks *blocks;      /* allocator for unshared contents */
@@ -33,7 +33,7 @@ struct state {
     int64_t collected_ms;       /* tombstones up to this time were garbage-collected */
     uint64_t late_tombstones;   /* see STATE_LATE_TOMBSTONE */
     struct batch batch;
-    struct arena *views; /* rows returned since the last state_clock() */
+    struct arena *views; /* rows returned since the last state_begin_step() */
     struct conflicts conflicts;
     struct owners *owners;                      /* NULL if signing and verification are off */
     struct refused_row *refused, *refused_last; /* in `views` */
@@ -51,7 +51,7 @@ void state_drop(struct state *s, struct content *c);
 void state_swap_encoding(struct state *s, const struct row *row, struct content *old);
 /* Returns the held content with the same key as `row`, or NULL. */
 struct content *state_find(const struct state *s, const struct row *row);
-/* Returns the content's row, valid until the next state_clock(). */
+/* Returns the content's row, valid until the next state_begin_step(). */
 const struct row *state_view(const struct state *s, struct content *c);
 /* Returns a tombstone's deletion time; 0 if it has none or the row is not a tombstone. Decodes into s->scratch. */
 int64_t state_deleted_ms(struct state *s, bool tombstone, struct bytes record);
@@ -80,16 +80,16 @@ void owners_free(struct state *s);
 void owners_sweep(struct state *s);
 /* Verifies a row of an own table that would win the merge. `is_held`: another version of it is held. Returns 0,
  * STATE_FORGED or STATE_UNPROVEN. */
-int owners_evaluate(struct state *s, const struct row *row, bool is_held, bool trusted);
+int owners_verify_row(struct state *s, const struct row *row, bool is_held, bool trusted);
 /* Call after `row` has replaced `old`, which may be NULL. */
-void owners_accepted(struct state *s, const struct row *row, struct content *old);
+void owners_on_row_accepted(struct state *s, const struct row *row, struct content *old);
 
 /* ---- forgotten.c ---- */
 
-bool forgotten_by_verdict(struct state *s, const struct row *verdict);
+bool forgotten_is_declared_by(struct state *s, const struct row *verdict);
 /* Whether the row belongs to an incarnation of a node that a held verdict marks as forgotten. */
 bool forgotten_covers_row(struct state *s, const struct row *row);
 /* Call for each accepted row. If it is a verdict that forgets a node, drops that node's rows. */
-void forgotten_drop(struct state *s, const struct row *verdict);
+void forgotten_drop_rows(struct state *s, const struct row *verdict);
 
 #endif

@@ -30,21 +30,21 @@ static bool is_implausible_verdict(struct state *s, const struct row *row)
 {
     return row->table == TABLE_ID_VERDICT &&
            row->version.major >
-               state_major(s, TABLE_ID_MEMBER, row->key) + STATE_INCARNATION_LEAP &&
-           !forgotten_by_verdict(s, row);
+               state_major(s, TABLE_ID_MEMBER, row->key) + STATE_INCARNATION_JUMP_MAX &&
+           !forgotten_is_declared_by(s, row);
 }
 
 static void keep_conflict(struct state *s, const struct row *loser)
 {
-    conflicts_keep(&s->conflicts, &s->table, &s->batch, loser, s->wall_us / KITH_MS);
+    conflicts_add(&s->conflicts, &s->table, &s->batch, loser, s->wall_us / KITH_MS);
 }
 
-static int refuse_loser(struct state *s, const struct row *loser, const struct row *held)
+static int refuse_loser(struct state *s, const struct row *loser, const struct row *current)
 {
-    bool immutable = table_rule(loser->table) == RULE_IMMUTABLE && !row_is_tombstone(held) &&
-                     !row_same_content(held, loser);
+    bool immutable = table_rule(loser->table) == RULE_IMMUTABLE && !row_is_tombstone(current) &&
+                     !row_same_content(current, loser);
 
-    if (row_conflicts(held, loser, &s->scratch))
+    if (row_is_conflict(current, loser, &s->scratch))
         keep_conflict(s, loser);
     return immutable ? STATE_IMMUTABLE : STATE_OLD;
 }
@@ -101,14 +101,15 @@ static int merge_record(struct state *s, struct bytes record, enum merge_source 
         /* Only for RULE_STAMP. In other tables the timestamp only breaks ties, so the row is accepted without
          * advancing the HLC. */
         return STATE_AHEAD;
-    const struct row *held = old ? content_row(old, &s->scratch) : NULL;
-    if (held && row_order(&row, held, &s->scratch) < 0)
-        return refuse_loser(s, &row, held);
+    const struct row *current = old ? content_row(old, &s->scratch) : NULL;
+    if (current && row_compare(&row, current, &s->scratch) < 0)
+        return refuse_loser(s, &row, current);
     bool is_signed = s->owners && owners_table_is_signed(row.table);
-    if (is_signed && (r = owners_evaluate(s, &row, held != NULL, source == MERGE_TRUSTED)) != 0)
+    if (is_signed &&
+        (r = owners_verify_row(s, &row, current != NULL, source == MERGE_TRUSTED)) != 0)
         return r;
-    if (held && row_conflicts(&row, held, &s->scratch))
-        keep_conflict(s, held);
+    if (current && row_is_conflict(&row, current, &s->scratch))
+        keep_conflict(s, current);
     s->late_tombstones += is_late_tombstone(s, &row);
     /* Never push a draft of a signed table: it may come from another host, and would get this peer's signature. */
     state_accept(s, &row, old, source == MERGE_DRAFT && !is_signed);
@@ -150,7 +151,7 @@ size_t state_merge_rows(struct state *s, struct bytes payload, bool *ret_ok)
     return won;
 }
 
-uint64_t state_merged(const struct state *s, enum state_result result)
+uint64_t state_merge_count(const struct state *s, enum state_result result)
 {
     return s->merged[result];
 }
@@ -162,20 +163,20 @@ bool state_includes(struct state *s, struct bytes record)
     arena_reset(&s->scratch);
     if (state_read(s, &row, record) != 0)
         return true;
-    struct content *held = state_find(s, &row);
-    return held && row_order(content_row(held, &s->scratch), &row, &s->scratch) >= 0;
+    struct content *current = state_find(s, &row);
+    return current && row_compare(content_row(current, &s->scratch), &row, &s->scratch) >= 0;
 }
 
-bool state_holds_other(struct state *s, struct bytes record, uint64_t *ret_key_hash)
+bool state_has_other_version(struct state *s, struct bytes record, uint64_t *ret_key_hash)
 {
     struct row row;
 
     arena_reset(&s->scratch);
     if (row_read(&row, record, &s->config.cluster, &s->scratch) != 0)
         return false;
-    const struct content *held = state_find(s, &row);
-    if (!held || bytes_equal(content_record(held), record))
+    const struct content *current = state_find(s, &row);
+    if (!current || bytes_equal(content_record(current), record))
         return false;
-    *ret_key_hash = held->digest.key_hash;
+    *ret_key_hash = current->digest.key_hash;
     return true;
 }

@@ -22,7 +22,7 @@ bool state_get_into(const struct state *s, enum table_id table, struct bytes key
     return true;
 }
 
-const struct row *state_held(const struct state *s, enum table_id table, struct bytes key)
+const struct row *state_get_any(const struct state *s, enum table_id table, struct bytes key)
 {
     struct content *c = find_content(s, table, key);
 
@@ -50,54 +50,54 @@ uint64_t state_major(const struct state *s, enum table_id table, struct bytes ke
 /* Returns the first content at or after `c` that has the prefix, or NULL. Skips deleted rows unless `tombstones` is
  * set. */
 static struct content *first_match_from(const struct state *s, struct content *c,
-                                        struct bytes prefix, bool deleted)
+                                        struct bytes prefix, bool tombstones)
 {
     for (; c; c = table_next(&s->table, c)) {
         if (!bytes_equal_str(content_ns(c), STATE_NAMESPACE) ||
             !bytes_starts(content_key(c), prefix))
             return NULL;
-        if (!c->tombstone || deleted)
+        if (!c->tombstone || tombstones)
             return c;
     }
     return NULL;
 }
 
 static const struct row *first_row(const struct state *s, enum table_id table, struct bytes prefix,
-                                   bool deleted)
+                                   bool tombstones)
 {
-    struct content *c = table_from(&s->table, table, bytes_str(STATE_NAMESPACE), prefix);
+    struct content *c = table_seek(&s->table, table, bytes_str(STATE_NAMESPACE), prefix);
 
-    c = first_match_from(s, c, prefix, deleted);
+    c = first_match_from(s, c, prefix, tombstones);
     return c ? state_view(s, c) : NULL;
 }
 
 static const struct row *next_row(const struct state *s, const struct row *row, struct bytes prefix,
-                                  bool deleted)
+                                  bool tombstones)
 {
     struct content *c =
-        first_match_from(s, table_next(&s->table, content_of(row)), prefix, deleted);
+        first_match_from(s, table_next(&s->table, content_of(row)), prefix, tombstones);
 
     return c ? state_view(s, c) : NULL;
 }
 
 const struct row *state_first(const struct state *s, enum table_id table, struct bytes prefix)
 {
-    return first_row(s, table, prefix, /* deleted= */ false);
+    return first_row(s, table, prefix, /* tombstones= */ false);
 }
 
 const struct row *state_next(const struct state *s, const struct row *row, struct bytes prefix)
 {
-    return next_row(s, row, prefix, /* deleted= */ false);
+    return next_row(s, row, prefix, /* tombstones= */ false);
 }
 
-const struct row *state_first_held(const struct state *s, enum table_id table, struct bytes prefix)
+const struct row *state_first_any(const struct state *s, enum table_id table, struct bytes prefix)
 {
-    return first_row(s, table, prefix, /* deleted= */ true);
+    return first_row(s, table, prefix, /* tombstones= */ true);
 }
 
-const struct row *state_next_held(const struct state *s, const struct row *row, struct bytes prefix)
+const struct row *state_next_any(const struct state *s, const struct row *row, struct bytes prefix)
 {
-    return next_row(s, row, prefix, /* deleted= */ true);
+    return next_row(s, row, prefix, /* tombstones= */ true);
 }
 
 bool state_walk(const struct state *s, enum table_id table, struct row *row)
@@ -105,9 +105,9 @@ bool state_walk(const struct state *s, enum table_id table, struct row *row)
     struct bytes all = {0};
     struct content *c = row->content
                             ? table_next(&s->table, row->content)
-                            : table_from(&s->table, table, bytes_str(STATE_NAMESPACE), all);
+                            : table_seek(&s->table, table, bytes_str(STATE_NAMESPACE), all);
 
-    c = first_match_from(s, c, all, /* deleted= */ false);
+    c = first_match_from(s, c, all, /* tombstones= */ false);
     if (c)
         content_read(c, row);
     return c != NULL;

@@ -7,59 +7,59 @@
 
 /* Returns a timestamp later than that of `current`, even if the clock was set back since `current` was accepted: a
  * local write causally follows it. Returns 0 if no later timestamp exists. */
-static uint64_t next_stamp(struct state *s, const struct row *held)
+static uint64_t next_stamp(struct state *s, const struct row *current)
 {
     uint64_t stamp = hlc_now(&s->hlc, s->wall_us);
 
-    if (held && held->version.minor >= stamp)
-        stamp = hlc_after(held->version.minor);
+    if (current && current->version.minor >= stamp)
+        stamp = hlc_after(current->version.minor);
     return stamp;
 }
 
 /* A host whose clock is ahead stamps admissions with the majority's time. */
-static uint64_t next_admission_stamp(const struct state *s, const struct row *held)
+static uint64_t next_admission_stamp(const struct state *s, const struct row *current)
 {
     uint64_t stamp = hlc_from_wall(s->wall_us - clocks_skew(&s->clocks));
 
-    return held && held->version.minor >= stamp ? held->version.minor + 1 : stamp;
+    return current && current->version.minor >= stamp ? current->version.minor + 1 : stamp;
 }
 
-static struct version next_version(struct state *s, enum table_rule rule, const struct row *held,
+static struct version next_version(struct state *s, enum table_rule rule, const struct row *current,
                                    uint64_t major)
 {
     switch (rule) {
     case RULE_OWN:
         return (struct version){s->config.incarnation, ++s->sequence};
     case RULE_MAJOR:
-        return (struct version){major,
-                                next_stamp(s, held && held->version.major == major ? held : NULL)};
+        return (struct version){
+            major, next_stamp(s, current && current->version.major == major ? current : NULL)};
     case RULE_NAME:
-        if (held)
-            major = held->version.major + row_is_tombstone(held);
-        return (struct version){major, next_stamp(s, held)};
+        if (current)
+            major = current->version.major + row_is_tombstone(current);
+        return (struct version){major, next_stamp(s, current)};
     case RULE_IMMUTABLE:
-        if (held && !row_is_tombstone(held))
-            major = held->version.major;
-        return (struct version){held ? major : 0, next_stamp(s, held)};
+        if (current && !row_is_tombstone(current))
+            major = current->version.major;
+        return (struct version){current ? major : 0, next_stamp(s, current)};
     default:
-        return (struct version){0, next_stamp(s, held)};
+        return (struct version){0, next_stamp(s, current)};
     }
 }
 
 /* The checks that can be made before a version is allocated. */
-static int precheck_write(struct state *s, enum table_rule rule, const struct row *held,
+static int precheck_write(struct state *s, enum table_rule rule, const struct row *current,
                           const struct record *record, uint64_t major)
 {
     bool deletes = (record->flags & ROW_TOMBSTONE) != 0;
 
     if (rule != RULE_OWN && rule != RULE_MAJOR && record->table != TABLE_ID_ADMISSION &&
-        state_clock_ahead(s))
+        state_is_clock_ahead(s))
         return STATE_AHEAD;
     if (deletes)
-        return !held || row_is_tombstone(held) ? STATE_OLD : 0;
-    if (rule == RULE_IMMUTABLE && held &&
-        !(row_is_tombstone(held) && major > held->version.major)) {
-        bool same = !row_is_tombstone(held) && bytes_equal(held->value, record->value);
+        return !current || row_is_tombstone(current) ? STATE_OLD : 0;
+    if (rule == RULE_IMMUTABLE && current &&
+        !(row_is_tombstone(current) && major > current->version.major)) {
+        bool same = !row_is_tombstone(current) && bytes_equal(current->value, record->value);
         return same ? STATE_OLD : STATE_IMMUTABLE;
     }
     return 0;
@@ -97,22 +97,22 @@ static int build_record(struct state *s, struct record *record, uint64_t major,
 
     enum table_rule rule = table_rule(record->table);
     struct content *old = table_find(&s->table, record->table, record->namespace, record->key);
-    const struct row *held = old ? content_row(old, &s->scratch) : NULL;
-    int r = mode == WRITE_FORCED ? 0 : precheck_write(s, rule, held, record, major);
+    const struct row *current = old ? content_row(old, &s->scratch) : NULL;
+    int r = mode == WRITE_FORCED ? 0 : precheck_write(s, rule, current, record, major);
     if (r != 0)
         return r;
-    record->version = record->table == TABLE_ID_ADMISSION && state_clock_ahead(s)
-                          ? (struct version){0, next_admission_stamp(s, held)}
-                          : next_version(s, rule, held, major);
+    record->version = record->table == TABLE_ID_ADMISSION && state_is_clock_ahead(s)
+                          ? (struct version){0, next_admission_stamp(s, current)}
+                          : next_version(s, rule, current, major);
     if (mode != WRITE_BLIND)
-        row_set_ancestry(record, held, &s->scratch);
+        row_set_ancestry(record, current, &s->scratch);
     if (record->flags & ROW_TOMBSTONE) {
-        record->expires_ms = held ? held->expires_ms : record->expires_ms;
+        record->expires_ms = current ? current->expires_ms : record->expires_ms;
         record->deleted_ms += state_unconfirmed_ms(s); /* so it is outside all confirmed periods */
     }
     record_encode(encoded, record);
     r = row_read(ret, buf_bytes(encoded), &s->config.cluster, &s->scratch);
-    if (r == 0 && held && row_order(ret, held, &s->scratch) <= 0)
+    if (r == 0 && current && row_compare(ret, current, &s->scratch) <= 0)
         r = STATE_OLD;
     *ret_old = old;
     return r;
@@ -150,7 +150,8 @@ int state_delete_unseen(struct state *s, enum table_id table, struct bytes key)
 {
     struct record record = {.table = table, .key = key, .flags = ROW_TOMBSTONE};
 
-    return state_clock_ahead(s) ? STATE_AHEAD : write_row(s, &record, /* major= */ 0, WRITE_FORCED);
+    return state_is_clock_ahead(s) ? STATE_AHEAD
+                                   : write_row(s, &record, /* major= */ 0, WRITE_FORCED);
 }
 
 void state_rewrite(struct state *s, const struct row *row)
@@ -194,14 +195,14 @@ int state_draft(struct state *s, enum table_id table, struct bytes key, struct b
         record.flags = ROW_TOMBSTONE;
         record.deleted_ms = STATE_DRAFT_POSTDATE / KITH_MS;
     }
-    if (state_clock_ahead(s)) /* for every table: the voters rely on their clocks too */
+    if (state_is_clock_ahead(s)) /* for every table: the voters rely on their clocks too */
         return STATE_AHEAD;
     int r = build_record(s, &record, state_major(s, table, key) + 1, WRITE_NORMAL, ret, &row, &old);
 
-    return r == 0 && state_is_ahead(s, buf_bytes(ret)) ? STATE_AHEAD : r;
+    return r == 0 && state_is_record_ahead(s, buf_bytes(ret)) ? STATE_AHEAD : r;
 }
 
-bool state_is_ahead(const struct state *s, struct bytes record)
+bool state_is_record_ahead(const struct state *s, struct bytes record)
 {
     struct record r;
     struct wire_error err;
@@ -239,20 +240,20 @@ static uint64_t corrected_stamp(struct state *s, const struct record *r, kith_ti
 
 static void restamp_row(struct state *s, struct content *old, kith_time ahead_us)
 {
-    const struct row *held = state_view(s, old);
+    const struct row *current = state_view(s, old);
     struct record record;
     struct wire_error err;
     struct buf encoded = {0};
     struct row row;
 
     arena_reset(&s->scratch);
-    int r = record_decode(&record, held->record, &s->scratch, &err);
+    int r = record_decode(&record, current->record, &s->scratch, &err);
     assert(r == 0); /* checked by row_read() */
     record.origin = s->config.self;
     record.version = (struct version){0, corrected_stamp(s, &record, ahead_us)};
-    row_set_ancestry(&record, held, &s->scratch);
+    row_set_ancestry(&record, current, &s->scratch);
     record_encode(&encoded, &record);
-    wire_keep_unknown_fields(&encoded, &record_struct, held->record);
+    wire_keep_unknown_fields(&encoded, &record_struct, current->record);
     if (row_read(&row, buf_bytes(&encoded), &s->config.cluster, &s->scratch) == 0)
         state_accept(s, &row, old, /* own= */ true);
     buf_deinit(&encoded);

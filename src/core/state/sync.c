@@ -37,11 +37,11 @@ static void task_free(struct sync_task *task)
     *task = (struct sync_task){0};
 }
 
-static void clear_request(struct sync_request *q)
+static void clear_request(struct sync_request *req)
 {
-    task_free(&q->task);
-    buf_deinit(&q->payload);
-    *q = (struct sync_request){0};
+    task_free(&req->task);
+    buf_deinit(&req->payload);
+    *req = (struct sync_request){0};
 }
 
 void sync_add_task(struct sync_session *session, const struct sync_task *task)
@@ -57,10 +57,10 @@ static void session_end(struct sync *s, struct sync_session *session)
 {
     for (size_t i = 0; i < session->tasks_n; i++)
         task_free(&session->tasks[i]);
-    for (size_t i = 0; i < SYNC_CREDIT; i++)
+    for (size_t i = 0; i < SYNC_IN_FLIGHT_MAX; i++)
         clear_request(&session->requests[i]);
     mem_free(session->tasks);
-    s->open -= session->open;
+    s->open_n -= session->open;
     *session = (struct sync_session){0};
 }
 
@@ -74,43 +74,43 @@ void sync_free(struct sync *s)
 }
 
 static void send_request(const struct sync *s, struct turn *t, const struct sync_session *session,
-                         struct sync_request *q)
+                         struct sync_request *req)
 {
-    uint64_t before = effects_wait(t->out, q->wait);
+    uint64_t before = effects_wait(t->out, req->wait);
 
-    post_send(t->post, t->out, bytes_of(session->uri, session->uri_len), q->kind,
-              buf_bytes(&q->payload), q->correlation);
+    post_send(t->post, t->out, bytes_of(session->uri, session->uri_len), req->kind,
+              buf_bytes(&req->payload), req->correlation);
     effects_wait(t->out, before);
-    q->retry_us = t->now_us + SYNC_TIMEOUT + SYNC_TIMEOUT_LAGS * s->overload_us;
-    q->attempts++;
+    req->retry_us = t->now_us + SYNC_TIMEOUT + SYNC_LAG_FACTOR * s->overload_us;
+    req->attempts++;
 }
 
 static void start_request(struct sync *s, struct turn *t, struct sync_session *session,
-                          struct sync_request *q)
+                          struct sync_request *req)
 {
-    q->task = session->tasks[--session->tasks_n];
-    if (!sync_build_request(s, t, q)) {
-        clear_request(q);
+    req->task = session->tasks[--session->tasks_n];
+    if (!sync_build_request(s, t, req)) {
+        clear_request(req);
         return;
     }
     do {
-        q->correlation = rng_u64(t->rng);
-    } while (q->correlation == 0);
+        req->correlation = rng_u64(t->rng);
+    } while (req->correlation == 0);
     s->counts.requested++;
-    send_request(s, t, session, q);
+    send_request(s, t, session, req);
 }
 
-/* Sends requests until SYNC_CREDIT are in flight. Ends the session when no work is left. */
+/* Sends requests until SYNC_IN_FLIGHT_MAX are in flight. Ends the session when no work is left. */
 static void advance_session(struct sync *s, struct turn *t, struct sync_session *session)
 {
     size_t in_flight = 0;
 
-    for (size_t i = 0; i < SYNC_CREDIT; i++) {
-        struct sync_request *q = &session->requests[i];
+    for (size_t i = 0; i < SYNC_IN_FLIGHT_MAX; i++) {
+        struct sync_request *req = &session->requests[i];
 
-        while (q->correlation == 0 && session->tasks_n > 0)
-            start_request(s, t, session, q);
-        in_flight += q->correlation != 0;
+        while (req->correlation == 0 && session->tasks_n > 0)
+            start_request(s, t, session, req);
+        in_flight += req->correlation != 0;
     }
     if (in_flight == 0) {
         s->counts.finished++;
@@ -145,10 +145,10 @@ void sync_with(struct sync *s, struct turn *t, struct bytes bulk_uri)
         if (!s->sessions[i].open && !session)
             session = &s->sessions[i];
     }
-    if (!session || (s->infrequent && s->open >= SYNC_SESSIONS_RARE))
+    if (!session || (s->infrequent && s->open_n >= SYNC_SESSIONS_INFREQUENT))
         return;
     session->open = true;
-    s->open++;
+    s->open_n++;
     memcpy(session->uri, bulk_uri.data, bulk_uri.len);
     session->uri_len = bulk_uri.len;
     s->counts.started++;
@@ -166,7 +166,7 @@ static bool is_response(uint16_t kind)
 
 static struct sync_request *find_request(struct sync_session *session, uint64_t correlation)
 {
-    for (size_t i = 0; i < SYNC_CREDIT; i++) {
+    for (size_t i = 0; i < SYNC_IN_FLIGHT_MAX; i++) {
         if (session->requests[i].correlation == correlation)
             return &session->requests[i];
     }
@@ -180,12 +180,12 @@ static void dispatch_response(struct sync *s, struct turn *t, const struct incom
 
     for (size_t i = 0; i < SYNC_SESSIONS && correlation != 0; i++) {
         struct sync_session *session = &s->sessions[i];
-        struct sync_request *q = find_request(session, correlation);
+        struct sync_request *req = find_request(session, correlation);
 
-        if (!q)
+        if (!req)
             continue;
-        if (sync_handle_response(s, t, session, q, in)) {
-            clear_request(q);
+        if (sync_handle_response(s, t, session, req, in)) {
+            clear_request(req);
             advance_session(s, t, session);
         } else {
             s->counts.refused++;
@@ -218,18 +218,18 @@ bool sync_receive(struct sync *s, struct turn *t, const struct incoming *in)
 
 static void retry_requests(struct sync *s, struct turn *t, struct sync_session *session)
 {
-    for (size_t i = 0; i < SYNC_CREDIT && session->open; i++) {
-        struct sync_request *q = &session->requests[i];
+    for (size_t i = 0; i < SYNC_IN_FLIGHT_MAX && session->open; i++) {
+        struct sync_request *req = &session->requests[i];
 
-        if (q->correlation == 0 || q->retry_us > t->now_us)
+        if (req->correlation == 0 || req->retry_us > t->now_us)
             continue;
-        if (q->attempts == SYNC_TRIES) {
+        if (req->attempts == SYNC_TRIES) {
             s->counts.given_up++;
             session_end(s, session);
             return;
         }
         s->counts.retried++;
-        send_request(s, t, session, q);
+        send_request(s, t, session, req);
     }
 }
 
@@ -261,14 +261,14 @@ static bool should_postpone(struct sync *s, struct turn *t)
     return changed && s->postponed++ < 6;
 }
 
-void sync_saw_equal_digest(struct sync *s)
+void sync_on_equal_digest(struct sync *s)
 {
     s->saw_equal = true;
 }
 
 static void run_periodic_sync(struct sync *s, struct turn *t)
 {
-    kith_time every_us = s->infrequent ? SYNC_EVERY_RARE : SYNC_EVERY;
+    kith_time every_us = s->infrequent ? SYNC_EVERY_INFREQUENT : SYNC_EVERY;
 
     if (s->infrequent && s->next_us != 0 && should_postpone(s, t)) {
         s->next_us = t->now_us + SYNC_QUIET;
@@ -284,9 +284,9 @@ static void run_periodic_sync(struct sync *s, struct turn *t)
     s->next_us = t->now_us + rng_between(t->rng, every_us / 2, every_us * 3 / 2);
 }
 
-void sync_time(struct sync *s, struct turn *t)
+void sync_on_timer(struct sync *s, struct turn *t)
 {
-    for (size_t i = 0; s->open > 0 && i < SYNC_SESSIONS; i++) {
+    for (size_t i = 0; s->open_n > 0 && i < SYNC_SESSIONS; i++) {
         if (s->sessions[i].open)
             retry_requests(s, t, &s->sessions[i]);
     }
@@ -298,12 +298,12 @@ kith_time sync_deadline(const struct sync *s)
 {
     kith_time next = s->next_us;
 
-    for (size_t i = 0; s->open > 0 && i < SYNC_SESSIONS; i++) {
-        for (size_t j = 0; s->sessions[i].open && j < SYNC_CREDIT; j++) {
-            const struct sync_request *q = &s->sessions[i].requests[j];
+    for (size_t i = 0; s->open_n > 0 && i < SYNC_SESSIONS; i++) {
+        for (size_t j = 0; s->sessions[i].open && j < SYNC_IN_FLIGHT_MAX; j++) {
+            const struct sync_request *req = &s->sessions[i].requests[j];
 
-            if (q->correlation != 0)
-                next = kith_time_min(next, q->retry_us);
+            if (req->correlation != 0)
+                next = kith_time_min(next, req->retry_us);
         }
     }
     return next;

@@ -18,8 +18,8 @@
  * If two peers start comparing with each other concurrently, the one with fewer rows continues, and declines the
  * other's request. A peer that gets a request from one with far more rows becomes the requester instead.
  *
- * Limits: SYNC_FRAME_BYTES of records in a frame (a larger record is sent alone), SYNC_CREDIT requests in flight in a
- * session, and SYNC_SESSIONS sessions, one for each other peer. An unanswered request is sent SYNC_TRIES times in
+ * Limits: SYNC_FRAME_BYTES of records in a frame (a larger record is sent alone), SYNC_IN_FLIGHT_MAX requests in flight
+ * in a session, and SYNC_SESSIONS sessions, one for each other peer. An unanswered request is sent SYNC_TRIES times in
  * total; then the session ends, and a later one starts again.
  *
  * A locally written row is sent only once it is on disk.
@@ -28,18 +28,18 @@
 #include "core/state/turn.h"
 
 /* Mean interval between comparisons with a random live member. Each interval has a jitter of 50 % either way. */
-#define SYNC_EVERY         (2 * KITH_SEC)
-#define SYNC_EVERY_RARE    (30 * KITH_SEC)
-#define SYNC_QUIET         (3 * KITH_SEC)
-#define SYNC_SKIPS_MAX     9u
-#define SYNC_SESSIONS_RARE 2u
-#define SYNC_TIMEOUT       (3 * KITH_SEC)
-#define SYNC_TIMEOUT_LAGS  6
-#define SYNC_TRIES         3u
-#define SYNC_SESSIONS      4u
-#define SYNC_CREDIT        4u
-#define SYNC_FRAME_BYTES   65536u
-#define SYNC_SMALL_RECORDS 32u
+#define SYNC_EVERY               (2 * KITH_SEC)
+#define SYNC_EVERY_INFREQUENT    (30 * KITH_SEC)
+#define SYNC_QUIET               (3 * KITH_SEC)
+#define SYNC_SKIPS_MAX           9u
+#define SYNC_SESSIONS_INFREQUENT 2u
+#define SYNC_TIMEOUT             (3 * KITH_SEC)
+#define SYNC_LAG_FACTOR          6
+#define SYNC_TRIES               3u
+#define SYNC_SESSIONS            4u
+#define SYNC_IN_FLIGHT_MAX       4u
+#define SYNC_FRAME_BYTES         65536u
+#define SYNC_SMALL_RECORDS       32u
 
 struct sync;
 
@@ -54,20 +54,20 @@ void sync_with(struct sync *s, struct turn *t, struct bytes bulk_uri);
 bool sync_receive(struct sync *s, struct turn *t, const struct incoming *in);
 /*
  * Selects the mode for large clusters, where each comparison with a random member costs a connection. Periodic
- * comparisons then run every SYNC_EVERY_RARE, with at most SYNC_SESSIONS_RARE sessions. While rows are changing, a
- * comparison is postponed by SYNC_QUIET, at most six times, since it would fetch rows that are already in flight.
- * This suffices because neighbours and observers exchange digests anyway, which triggers targeted comparisons.
+ * comparisons then run every SYNC_EVERY_INFREQUENT, with at most SYNC_SESSIONS_INFREQUENT sessions. While rows are
+ * changing, a comparison is postponed by SYNC_QUIET, at most six times, since it would fetch rows that are already in
+ * flight. This suffices because neighbours and observers exchange digests anyway, which triggers targeted comparisons.
  */
 void sync_set_infrequent(struct sync *s, bool infrequent);
 /* `lag_us`: how long the threads of this host wait for a CPU if it is overloaded, else 0. Such a host waits
- * SYNC_TIMEOUT_LAGS times that longer for a response. It sends, and requests by key, at most SYNC_SMALL_RECORDS records
+ * SYNC_LAG_FACTOR times that longer for a response. It sends, and requests by key, at most SYNC_SMALL_RECORDS records
  * in a frame: merging a full frame is one step, which would keep it from answering probes for many seconds. */
 void sync_set_overload(struct sync *s, kith_time lag_us);
 /* Call when a neighbour has reported the same digest as this peer has. If comparisons are infrequent and this peer
  * has caught up, the next periodic comparison is skipped, at most SYNC_SKIPS_MAX times in a row. The neighbours
  * connect all peers, so a row that this peer lacks makes some pair of neighbours differ, and they repair it. */
-void sync_saw_equal_digest(struct sync *s);
-void sync_time(struct sync *s, struct turn *t);
+void sync_on_equal_digest(struct sync *s);
+void sync_on_timer(struct sync *s, struct turn *t);
 kith_time sync_deadline(const struct sync *s);
 /* Whether this peer has completed a comparison since its start, and so has all rows that another peer had. A
  * declined request does not count, except with earlier releases, which do not report that they declined. */

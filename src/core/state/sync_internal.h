@@ -11,7 +11,7 @@
 #define SYNC_WANT_MAX    1024u
 #define SYNC_URI_MAX     256u
 /* A node is streamed instead of compared if the other peer has more than this many times as many rows in it. */
-#define SYNC_NEARLY_EMPTY 8u
+#define SYNC_STREAM_RATIO 8u
 
 struct sync_subtree {
     uint32_t depth;
@@ -51,13 +51,13 @@ struct sync_session {
     size_t uri_len;
     struct sync_task *tasks; /* a stack */
     size_t tasks_n, tasks_cap;
-    struct sync_request requests[SYNC_CREDIT];
+    struct sync_request requests[SYNC_IN_FLIGHT_MAX];
 };
 
 struct sync {
     const struct members *members;
     struct sync_session sessions[SYNC_SESSIONS];
-    size_t open;       /* number of open sessions */
+    size_t open_n;     /* number of open sessions */
     kith_time next_us; /* time of the next periodic comparison; 0: not set yet */
     bool infrequent;
     kith_time overload_us; /* see sync_set_overload() */
@@ -78,10 +78,10 @@ bool sync_has_session(const struct sync *s, struct bytes bulk_uri);
 /* ---- sync_requester.c ---- */
 
 /* Encodes the request for req->task. Returns false if the task has nothing left to send. */
-bool sync_build_request(struct sync *s, struct turn *t, struct sync_request *q);
+bool sync_build_request(struct sync *s, struct turn *t, struct sync_request *req);
 /* Processes the response to `req`, and queues the follow-up tasks. Returns false if the response is invalid. */
 bool sync_handle_response(struct sync *s, struct turn *t, struct sync_session *session,
-                          struct sync_request *q, const struct incoming *in);
+                          struct sync_request *req, const struct incoming *in);
 
 /* ---- sync_responder.c ---- */
 

@@ -51,13 +51,13 @@ static void compare_flush(struct sync_session *session, struct sync_task *task)
 
 /* ---- requests ---- */
 
-static bool build_compare(struct turn *t, struct sync_request *q, struct arena *mem)
+static bool build_compare(struct turn *t, struct sync_request *req, struct arena *mem)
 {
     const struct digest *digest = &state_table(t->state)->digest;
-    struct sync_node *nodes = arena_array(mem, q->task.subtrees_n, sizeof(*nodes));
+    struct sync_node *nodes = arena_array(mem, req->task.subtrees_n, sizeof(*nodes));
 
-    for (uint32_t i = 0; i < q->task.subtrees_n; i++) {
-        struct sync_subtree subtree = q->task.subtrees[i];
+    for (uint32_t i = 0; i < req->task.subtrees_n; i++) {
+        struct sync_subtree subtree = req->task.subtrees[i];
         struct digest_sum sum = digest_sum(digest, subtree.depth, subtree.prefix);
 
         nodes[i] = (struct sync_node){
@@ -67,38 +67,38 @@ static bool build_compare(struct turn *t, struct sync_request *q, struct arena *
             .count = sum.count,
         };
     }
-    q->kind = WIRE_SYNC_COMPARE;
-    sync_compare_encode(&q->payload,
-                        &(struct sync_compare){.nodes = nodes, .nodes_n = q->task.subtrees_n});
+    req->kind = WIRE_SYNC_COMPARE;
+    sync_compare_encode(&req->payload,
+                        &(struct sync_compare){.nodes = nodes, .nodes_n = req->task.subtrees_n});
     return true;
 }
 
-static bool build_want(const struct sync *s, struct sync_request *q)
+static bool build_want(const struct sync *s, struct sync_request *req)
 {
     uint32_t max = s->overload_us > 0 ? SYNC_SMALL_RECORDS : SYNC_WANT_MAX;
-    uint32_t n = q->task.keys_n - q->task.at;
+    uint32_t n = req->task.keys_n - req->task.at;
 
     if (n == 0)
         return false;
     struct sync_want want = {
-        .keys = q->task.keys + q->task.at,
+        .keys = req->task.keys + req->task.at,
         .keys_n = n < max ? n : max,
     };
-    q->kind = WIRE_SYNC_WANT;
-    sync_want_encode(&q->payload, &want);
+    req->kind = WIRE_SYNC_WANT;
+    sync_want_encode(&req->payload, &want);
     return true;
 }
 
-static bool build_range(struct sync_request *q)
+static bool build_range(struct sync_request *req)
 {
     struct sync_range range = {
-        .depth = (uint8_t)q->task.subtrees[0].depth,
-        .prefix = q->task.subtrees[0].prefix,
-        .from = q->task.from,
+        .depth = (uint8_t)req->task.subtrees[0].depth,
+        .prefix = req->task.subtrees[0].prefix,
+        .from = req->task.from,
     };
 
-    q->kind = WIRE_SYNC_RANGE;
-    sync_range_encode(&q->payload, &range);
+    req->kind = WIRE_SYNC_RANGE;
+    sync_range_encode(&req->payload, &range);
     return true;
 }
 
@@ -116,9 +116,9 @@ static void collect_rows_by_key(struct turn *t, struct sync_task *task, struct s
     }
 }
 
-static bool build_push(struct sync *s, struct turn *t, struct sync_request *q, struct arena *mem)
+static bool build_push(struct sync *s, struct turn *t, struct sync_request *req, struct arena *mem)
 {
-    struct sync_task *task = &q->task;
+    struct sync_task *task = &req->task;
     struct sync_batch batch;
 
     sync_batch_init(&batch, s, mem);
@@ -130,31 +130,31 @@ static bool build_push(struct sync *s, struct turn *t, struct sync_request *q, s
     if (batch.n == 0)
         return false;
     s->counts.rows_out += batch.n;
-    q->kind = WIRE_SYNC_PUSH;
-    q->wait = batch.wait;
-    sync_push_encode(&q->payload,
+    req->kind = WIRE_SYNC_PUSH;
+    req->wait = batch.wait;
+    sync_push_encode(&req->payload,
                      &(struct sync_push){.records = batch.records, .records_n = batch.n});
     return true;
 }
 
-bool sync_build_request(struct sync *s, struct turn *t, struct sync_request *q)
+bool sync_build_request(struct sync *s, struct turn *t, struct sync_request *req)
 {
     struct arena mem = {0};
     bool built = false;
 
-    switch (q->task.step) {
+    switch (req->task.step) {
     case STEP_COMPARE:
-        built = build_compare(t, q, &mem);
+        built = build_compare(t, req, &mem);
         break;
     case STEP_WANT:
-        built = build_want(s, q);
+        built = build_want(s, req);
         break;
     case STEP_RANGE:
-        built = build_range(q);
+        built = build_range(req);
         break;
     case STEP_PUSH:
     case STEP_PUSH_RANGE:
-        built = build_push(s, t, q, &mem);
+        built = build_push(s, t, req, &mem);
         break;
     }
     arena_deinit(&mem);
@@ -175,7 +175,7 @@ static void compare_child(struct sync_session *session, struct sync_task *compar
     if (remote.count == 0) {
         range_task.step = STEP_PUSH_RANGE;
         sync_add_task(session, &range_task);
-    } else if (local.count * SYNC_NEARLY_EMPTY < remote.count) {
+    } else if (local.count * SYNC_STREAM_RATIO < remote.count) {
         range_task.step = STEP_RANGE;
         range_task.compare_after = local.count > 0;
         sync_add_task(session, &range_task);
@@ -237,7 +237,7 @@ static bool handle_leaf(struct turn *t, struct sync_session *session, const stru
     const struct digest *digest = &state_table(t->state)->digest;
     struct sync_subtree subtree = {leaf->depth, leaf->prefix};
     struct key_list push = {0};
-    bool named, same;
+    bool listed, same;
 
     if (leaf->keys_n != leaf->hashes_n)
         return false;
@@ -254,11 +254,11 @@ static bool handle_leaf(struct turn *t, struct sync_session *session, const stru
     }
     uint64_t last = digest_last(subtree.depth, subtree.prefix), before = 0;
     struct digest_walk walk;
-    struct digest_item *item = digest_from(digest, subtree.prefix, &walk);
+    struct digest_item *item = digest_seek(digest, subtree.prefix, &walk);
     for (; item && item->key_hash <= last; item = digest_next(&walk)) {
-        find_in_leaf(leaf, item->key_hash, item->hash, &named, &same);
+        find_in_leaf(leaf, item->key_hash, item->hash, &listed, &same);
         /* List colliding key hashes only once. */
-        if (!named && (push.n == 0 || item->key_hash != before))
+        if (!listed && (push.n == 0 || item->key_hash != before))
             key_add(&push, item->key_hash);
         before = item->key_hash;
     }
@@ -313,7 +313,7 @@ static void merge_records(struct sync *s, struct turn *t, struct sync_session *s
         uint64_t key;
 
         if ((r == STATE_OLD || r == STATE_IMMUTABLE) &&
-            state_holds_other(t->state, records[i], &key))
+            state_has_other_version(t->state, records[i], &key))
             key_add(&push, key);
     }
     add_key_task(session, STEP_PUSH, &push);
@@ -369,19 +369,19 @@ static bool handle_push_ack(struct sync_session *session, struct sync_task *task
 }
 
 bool sync_handle_response(struct sync *s, struct turn *t, struct sync_session *session,
-                          struct sync_request *q, const struct incoming *in)
+                          struct sync_request *req, const struct incoming *in)
 {
     struct arena mem = {0};
     bool ok = false;
 
-    if (in->envelope->kind == WIRE_SYNC_DIFF && q->kind == WIRE_SYNC_COMPARE)
-        ok = handle_diff(t, session, &q->task, in->payload, &mem);
-    else if (in->envelope->kind == WIRE_SYNC_ROWS && q->kind == WIRE_SYNC_WANT)
-        ok = handle_rows(s, t, session, &q->task, in->payload, &mem);
-    else if (in->envelope->kind == WIRE_SYNC_PAGE && q->kind == WIRE_SYNC_RANGE)
-        ok = handle_page(s, t, session, &q->task, in->payload, &mem);
-    else if (in->envelope->kind == WIRE_SYNC_TAKEN && q->kind == WIRE_SYNC_PUSH)
-        ok = handle_push_ack(session, &q->task);
+    if (in->envelope->kind == WIRE_SYNC_DIFF && req->kind == WIRE_SYNC_COMPARE)
+        ok = handle_diff(t, session, &req->task, in->payload, &mem);
+    else if (in->envelope->kind == WIRE_SYNC_ROWS && req->kind == WIRE_SYNC_WANT)
+        ok = handle_rows(s, t, session, &req->task, in->payload, &mem);
+    else if (in->envelope->kind == WIRE_SYNC_PAGE && req->kind == WIRE_SYNC_RANGE)
+        ok = handle_page(s, t, session, &req->task, in->payload, &mem);
+    else if (in->envelope->kind == WIRE_SYNC_TAKEN && req->kind == WIRE_SYNC_PUSH)
+        ok = handle_push_ack(session, &req->task);
     arena_deinit(&mem);
     return ok;
 }

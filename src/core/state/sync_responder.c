@@ -17,21 +17,21 @@ bool sync_batch_add(struct sync_batch *batch, const struct state *state, struct 
                     struct digest_walk *walk)
 {
     struct digest_item *item = first;
-    struct sync_batch more = *batch;
+    struct sync_batch grown = *batch;
 
     for (; item && item->key_hash == first->key_hash; item = digest_next(walk)) {
         struct content *c = (struct content *)item;
         uint64_t wait = state_content_token(state, c);
 
-        if (more.n == SYNC_PAGE_RECORDS_MAX_ITEMS)
+        if (grown.n == SYNC_PAGE_RECORDS_MAX_ITEMS)
             continue; /* needs an implausible number of 64-bit hash collisions */
-        more.records[more.n++] = content_record(c);
-        more.bytes += content_record(c).len + RECORD_HEAD_BYTES;
-        more.wait = wait > more.wait ? wait : more.wait;
+        grown.records[grown.n++] = content_record(c);
+        grown.bytes += content_record(c).len + RECORD_HEAD_BYTES;
+        grown.wait = wait > grown.wait ? wait : grown.wait;
     }
-    if (batch->n > 0 && (more.bytes > SYNC_FRAME_BYTES || more.n > batch->max))
+    if (batch->n > 0 && (grown.bytes > SYNC_FRAME_BYTES || grown.n > batch->max))
         return false;
-    *batch = more;
+    *batch = grown;
     return true;
 }
 
@@ -40,7 +40,7 @@ bool sync_batch_add_range(struct sync_batch *batch, const struct state *state,
 {
     uint64_t last = digest_last(subtree.depth, subtree.prefix);
     struct digest_walk walk;
-    struct digest_item *item = digest_from(&state_table(state)->digest, from, &walk);
+    struct digest_item *item = digest_seek(&state_table(state)->digest, from, &walk);
 
     for (;;) {
         *ret_next = item ? item->key_hash : from;
@@ -85,7 +85,7 @@ static void list_rows(const struct digest *digest, const struct sync_node *node,
     uint64_t *hashes = arena_array(mem, SYNC_LEAF_KEYS_MAX_ITEMS, sizeof(*hashes));
     uint32_t n = 0;
     struct digest_walk walk;
-    struct digest_item *item = digest_from(digest, node->prefix, &walk);
+    struct digest_item *item = digest_seek(digest, node->prefix, &walk);
 
     for (; item && item->key_hash <= last; item = digest_next(&walk)) {
         if (n == SYNC_LEAF_KEYS_MAX_ITEMS)
@@ -116,7 +116,7 @@ static bool should_decline(struct sync *s, struct turn *t, const struct incoming
 
     if (request->nodes_n != 1 || node->depth != 0 || uri.len == 0 || sum.digest == node->digest)
         return false;
-    if (sum.count * SYNC_NEARLY_EMPTY < node->count)
+    if (sum.count * SYNC_STREAM_RATIO < node->count)
         sync_with(s, t, uri);
     bool fewer = sum.count != node->count ? sum.count < node->count
                                           : ulid_compare(&t->post->self, &in->envelope->sender) < 0;
@@ -216,7 +216,8 @@ static bool serve_push(struct sync *s, struct turn *t, const struct incoming *in
     if (sync_push_decode(&push, in->payload, mem, &err) != 0)
         return false;
     for (uint32_t i = 0; i < push.records_n; i++)
-        (void)state_merge(t->state, push.records[i]); /* state_merged() counts the rejections */
+        (void)state_merge(t->state,
+                          push.records[i]); /* state_merge_count() counts the rejections */
     s->counts.rows_in += push.records_n;
     sync_taken_encode(out, &(struct sync_taken){0});
     turn_reply(t, in, WIRE_SYNC_TAKEN, buf_bytes(out), 0);

@@ -17,7 +17,7 @@ static int compare_to_key(const void *element, const void *key)
     return c != 0 ? c : bytes_compare(content_key(element), wanted->key);
 }
 
-static const struct sorted_list_ops rule = {.compare = compare_to_key};
+static const struct sorted_list_ops list_ops = {.compare = compare_to_key};
 
 static struct row_key key_of(const struct content *c)
 {
@@ -45,8 +45,8 @@ static void merge_unsorted(struct table_rows *rows)
     for (uint32_t i = 0; i < rows->unsorted_n; i++) {
         struct row_key key = key_of(rows->unsorted[i]);
 
-        sorted_list_insert(&rows->by_key, &rule, sorted_list_from(&rows->by_key, &rule, &key),
-                           rows->unsorted[i]);
+        sorted_list_insert(&rows->by_key, &list_ops,
+                           sorted_list_seek(&rows->by_key, &list_ops, &key), rows->unsorted[i]);
     }
     rows->unsorted_n = 0;
     if (rows->unsorted_cap <= UNSORTED_RETAINED_MAX)
@@ -147,10 +147,10 @@ static void replace_row(struct table *t, struct content *c, struct content *old)
     if (!replace_unsorted(&t->rows[content_table(c)], c, old)) {
         struct sorted_list *rows = sorted_rows(t, content_table(c));
         struct row_key key = key_of(c);
-        struct sorted_list_pos pos = sorted_list_from(rows, &rule, &key);
+        struct sorted_list_pos pos = sorted_list_seek(rows, &list_ops, &key);
 
         assert(sorted_list_at(rows, pos) == old);
-        sorted_list_replace(rows, &rule, pos, c);
+        sorted_list_replace(rows, &list_ops, pos, c);
     }
     digest_replace(&t->digest, &c->digest, &old->digest);
     table_defer_release(t, old);
@@ -171,10 +171,10 @@ void table_drop(struct table *t, struct content *c)
 {
     struct sorted_list *rows = sorted_rows(t, content_table(c));
     struct row_key key = key_of(c);
-    struct sorted_list_pos pos = sorted_list_from(rows, &rule, &key);
+    struct sorted_list_pos pos = sorted_list_seek(rows, &list_ops, &key);
 
     assert(sorted_list_at(rows, pos) == c);
-    sorted_list_remove(rows, &rule, pos);
+    sorted_list_remove(rows, &list_ops, pos);
     digest_remove(&t->digest, &c->digest);
     table_defer_release(t, c);
 }
@@ -205,20 +205,20 @@ struct content *table_next(const struct table *t, const struct content *c)
 {
     const struct sorted_list *rows = sorted_rows(t, content_table(c));
     struct row_key key = key_of(c);
-    struct sorted_list_pos pos = sorted_list_from(rows, &rule, &key);
+    struct sorted_list_pos pos = sorted_list_seek(rows, &list_ops, &key);
     struct content *at = sorted_list_at(rows, pos);
 
     return at && compare_to_key(at, &key) == 0 ? sorted_list_at(rows, sorted_list_next(rows, pos))
                                                : at;
 }
 
-struct content *table_from(const struct table *t, enum table_id table, struct bytes ns,
+struct content *table_seek(const struct table *t, enum table_id table, struct bytes ns,
                            struct bytes key)
 {
     const struct sorted_list *rows = sorted_rows(t, table);
     struct row_key wanted = {ns, key};
 
-    return sorted_list_at(rows, sorted_list_from(rows, &rule, &wanted));
+    return sorted_list_at(rows, sorted_list_seek(rows, &list_ops, &wanted));
 }
 
 struct content *table_walk(struct table_walk *ret, const struct table *t, enum table_id table)

@@ -50,7 +50,7 @@ struct content *table_first(const struct table *t, enum table_id table);
 /* Returns the row after `c`, even if `c` has been removed. */
 struct content *table_next(const struct table *t, const struct content *c);
 /* Returns the first row at or after this key. */
-struct content *table_from(const struct table *t, enum table_id table, struct bytes ns,
+struct content *table_seek(const struct table *t, enum table_id table, struct bytes ns,
                            struct bytes key);
 
 /* An iterator that needs no search per step. Any change to the table invalidates it. */

@@ -25,19 +25,19 @@ static int compare_by_time(const struct moment *a, const struct moment *b)
 
 TREE_FUNCTIONS(moment_tree, moment, by_time, compare_by_time)
 
-void timeline_deinit(struct timeline *l)
+void timeline_deinit(struct timeline *tl)
 {
     struct moment *m, *next;
 
-    TREE_FOREACH_SAFE(m, moment_tree, &l->moments, next)
+    TREE_FOREACH_SAFE(m, moment_tree, &tl->moments, next)
     {
-        TREE_REMOVE(moment_tree, &l->moments, m);
+        TREE_REMOVE(moment_tree, &tl->moments, m);
         mem_free(m);
     }
-    l->count = 0;
+    tl->count = 0;
 }
 
-void timeline_add(struct timeline *l, int64_t at_ms, struct content *c)
+void timeline_add(struct timeline *tl, int64_t at_ms, struct content *c)
 {
     if (at_ms <= 0)
         return;
@@ -45,48 +45,48 @@ void timeline_add(struct timeline *l, int64_t at_ms, struct content *c)
 
     m->at_ms = at_ms;
     m->content = c;
-    TREE_INSERT(moment_tree, &l->moments, m);
-    l->count++;
+    TREE_INSERT(moment_tree, &tl->moments, m);
+    tl->count++;
 }
 
-void timeline_remove(struct timeline *l, int64_t at_ms, const struct content *c)
+void timeline_remove(struct timeline *tl, int64_t at_ms, const struct content *c)
 {
     struct moment probe = {.at_ms = at_ms, .content = (struct content *)(uintptr_t)c};
 
     if (at_ms <= 0)
         return;
-    struct moment *m = TREE_FIND(moment_tree, &l->moments, &probe);
+    struct moment *m = TREE_FIND(moment_tree, &tl->moments, &probe);
     assert(m && m->content == c);
-    TREE_REMOVE(moment_tree, &l->moments, m);
+    TREE_REMOVE(moment_tree, &tl->moments, m);
     mem_free(m);
-    l->count--;
+    tl->count--;
 }
 
-static struct moment *first_entry(const struct timeline *l)
+static struct moment *first_entry(const struct timeline *tl)
 {
-    return TREE_FIRST(moment_tree, (struct moment_tree *)(uintptr_t)&l->moments);
+    return TREE_FIRST(moment_tree, (struct moment_tree *)(uintptr_t)&tl->moments);
 }
 
-struct content *timeline_due(const struct timeline *l, int64_t until_ms)
+struct content *timeline_first_due(const struct timeline *tl, int64_t until_ms)
 {
-    struct moment *m = first_entry(l);
+    struct moment *m = first_entry(tl);
 
     return m && m->at_ms <= until_ms ? m->content : NULL;
 }
 
-int64_t timeline_next_ms(const struct timeline *l)
+int64_t timeline_next_ms(const struct timeline *tl)
 {
-    struct moment *m = first_entry(l);
+    struct moment *m = first_entry(tl);
 
     return m ? m->at_ms : 0;
 }
 
-struct digest_sum timeline_sum(const struct timeline *l, int64_t until_ms)
+struct digest_sum timeline_sum(const struct timeline *tl, int64_t until_ms)
 {
     struct digest_sum sum = {0};
     struct moment *m;
 
-    TREE_FOREACH_FROM(m, moment_tree, first_entry(l))
+    TREE_FOREACH_FROM(m, moment_tree, first_entry(tl))
     {
         if (m->at_ms > until_ms)
             break;

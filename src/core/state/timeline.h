@@ -15,14 +15,14 @@ struct timeline { /* valid and empty when zeroed */
     size_t count;
 };
 
-void timeline_deinit(struct timeline *l);
+void timeline_deinit(struct timeline *tl);
 /* Call these with the same time when a row enters and leaves the table. A time of 0 or less is ignored. */
-void timeline_add(struct timeline *l, int64_t at_ms, struct content *c);
-void timeline_remove(struct timeline *l, int64_t at_ms, const struct content *c);
+void timeline_add(struct timeline *tl, int64_t at_ms, struct content *c);
+void timeline_remove(struct timeline *tl, int64_t at_ms, const struct content *c);
 /* Returns the earliest row if its time is at most `until_ms`, else NULL. */
-struct content *timeline_due(const struct timeline *l, int64_t until_ms);
-int64_t timeline_next_ms(const struct timeline *l); /* the earliest time; 0: none */
+struct content *timeline_first_due(const struct timeline *tl, int64_t until_ms);
+int64_t timeline_next_ms(const struct timeline *tl); /* the earliest time; 0: none */
 /* Returns the number of rows up to `until_ms` and the XOR of their hashes. */
-struct digest_sum timeline_sum(const struct timeline *l, int64_t until_ms);
+struct digest_sum timeline_sum(const struct timeline *tl, int64_t until_ms);
 
 #endif

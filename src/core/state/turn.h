@@ -65,7 +65,7 @@ struct turn {
     const struct ring_keys *ring; /* may be NULL, as in unit tests of one part */
     const struct first_start
         *first_start; /* core/state/votes.h; NULL for parts that are tested alone */
-    size_t changed;   /* number of changed rows being delivered together */
+    size_t changed_n; /* number of changed rows being delivered together */
 };
 
 /* Returns a new ULID. It cannot fail: if a millisecond's ids are exhausted, it uses the next millisecond. */

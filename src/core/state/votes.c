@@ -22,7 +22,7 @@ bool votes_can_cast(const struct voter *voter, const struct member *m)
                        (!m->row->store || !voter->store || m->row->store == voter->store));
 }
 
-uint32_t votes_count(const struct state *s)
+uint32_t votes_voter_count(const struct state *s)
 {
     struct arena mem = {0};
     struct voters_row set;
@@ -32,7 +32,7 @@ uint32_t votes_count(const struct state *s)
     return count;
 }
 
-bool votes_has(const struct state *s, const struct member *m)
+bool votes_is_voter(const struct state *s, const struct member *m)
 {
     struct arena mem = {0};
     struct voters_row set;
@@ -44,8 +44,8 @@ bool votes_has(const struct state *s, const struct member *m)
     return has;
 }
 
-bool votes_lack_majority_with(const struct state *s, const struct members *members,
-                              const struct ulid *node)
+bool votes_is_in_stalled_set(const struct state *s, const struct members *members,
+                             const struct ulid *node)
 {
     struct arena mem = {0};
     struct voters_row set;

@@ -17,19 +17,19 @@ enum first_start_stage {
 
 struct first_start { /* when zeroed, the stage is FIRST_START_OVER */
     enum first_start_stage stage;
-    bool founder;      /* the host started with a founder's token */
-    struct buf silent; /* the seeds that a founder is waiting for, as display text */
+    bool founder;             /* the host started with a founder's token */
+    struct buf awaited_seeds; /* the seeds that a founder is waiting for, as display text */
 };
 
 /* Whether the member still has the data with which it became this voter. True if `m` is NULL, meaning that no row
  * about it has arrived. */
 bool votes_can_cast(const struct voter *voter, const struct member *m);
 /* The size of the voter set; 0 while there is none. */
-uint32_t votes_count(const struct state *s);
+uint32_t votes_voter_count(const struct state *s);
 /* Whether the member can vote in the voter set; true while there is no set. */
-bool votes_has(const struct state *s, const struct member *m);
+bool votes_is_voter(const struct state *s, const struct member *m);
 /* Whether the member is in the voter set while half of the set or more is not alive. */
-bool votes_lack_majority_with(const struct state *s, const struct members *members,
-                              const struct ulid *node);
+bool votes_is_in_stalled_set(const struct state *s, const struct members *members,
+                             const struct ulid *node);
 
 #endif

@@ -143,7 +143,7 @@ static int set_error(struct wire_error *err, const char *field, const char *why)
     return WIRE_BAD;
 }
 
-static int wrong_type(struct reader *r, const struct wire_field *f)
+static int fail_wrong_type(struct reader *r, const struct wire_field *f)
 {
     return set_error(r->err, f->path, "of the wrong type");
 }
@@ -160,7 +160,7 @@ static int get_unsigned(struct reader *r, const struct wire_field *f, void *p,
     if (o->type == MSGPACK_OBJECT_NEGATIVE_INTEGER)
         return set_error(r->err, f->path, "out of range");
     if (o->type != MSGPACK_OBJECT_POSITIVE_INTEGER)
-        return wrong_type(r, f);
+        return fail_wrong_type(r, f);
     if (o->via.u64 > (f->type == WIRE_T_ENUM ? UINT32_MAX : f->max_value))
         return set_error(r->err, f->path, "out of range");
     wire_store(f, p, o->via.u64);
@@ -171,7 +171,7 @@ static int get_signed(struct reader *r, const struct wire_field *f, void *p,
                       const msgpack_object *o)
 {
     if (o->type != MSGPACK_OBJECT_POSITIVE_INTEGER && o->type != MSGPACK_OBJECT_NEGATIVE_INTEGER)
-        return wrong_type(r, f);
+        return fail_wrong_type(r, f);
     if (o->type == MSGPACK_OBJECT_POSITIVE_INTEGER && o->via.u64 > INT64_MAX)
         return set_error(r->err, f->path, "out of range");
     *(int64_t *)p = o->via.i64;
@@ -182,7 +182,7 @@ static int get_fixed(struct reader *r, const struct wire_field *f, void *p, size
                      const msgpack_object *o)
 {
     if (o->type != MSGPACK_OBJECT_BIN)
-        return wrong_type(r, f);
+        return fail_wrong_type(r, f);
     if (o->via.bin.size != size)
         return set_error(r->err, f->path, "of the wrong length");
     memcpy(p, o->via.bin.ptr, size);
@@ -194,7 +194,7 @@ static int get_bytes(struct reader *r, const struct wire_field *f, void *p, cons
     bool text = f->type == WIRE_T_STR;
 
     if (o->type != (text ? MSGPACK_OBJECT_STR : MSGPACK_OBJECT_BIN))
-        return wrong_type(r, f);
+        return fail_wrong_type(r, f);
     struct bytes b = text ? bytes_of(o->via.str.ptr, o->via.str.size)
                           : bytes_of(o->via.bin.ptr, o->via.bin.size);
     *(struct bytes *)p = b;
@@ -206,7 +206,7 @@ static int get_value(struct reader *r, const struct wire_field *f, void *p, cons
     switch (f->type) {
     case WIRE_T_BOOL:
         if (o->type != MSGPACK_OBJECT_BOOLEAN)
-            return wrong_type(r, f);
+            return fail_wrong_type(r, f);
         *(bool *)p = o->via.boolean;
         return 0;
     case WIRE_T_I64:
@@ -229,7 +229,7 @@ static int get_list(struct reader *r, const struct wire_field *f, void *ret,
                     const msgpack_object *o)
 {
     if (o->type != MSGPACK_OBJECT_ARRAY)
-        return wrong_type(r, f);
+        return fail_wrong_type(r, f);
     uint32_t n = o->via.array.size;
     if (n > f->max_items)
         return set_error(r->err, f->path, "more items than allowed");

@@ -97,11 +97,11 @@ static bool check_fallback(const struct mesh_answer *a, struct buf *why)
     return true;
 }
 
-bool config_rules_ingress(const struct mesh_spec *m, struct buf *why)
+bool config_rules_check_ingress(const struct mesh_spec *m, struct buf *why)
 {
     if (!m->host.len && (m->more_names_n || m->certificate.len || m->no_redirect))
         return fail_with(why, "ingress needs a host name, such as shop.example");
-    if (m->certificate.len && !label_ok(m->certificate))
+    if (m->certificate.len && !label_is_valid(m->certificate))
         return fail_with(why, "ingress.certificate must be the name of a secret");
     for (uint32_t i = 0; i < ingress_names_count(m); i++) {
         struct bytes host = ingress_names_get(m, i).host;
@@ -137,10 +137,10 @@ static bool check_mesh(const struct mesh_spec *m, struct buf *why)
     if (m->answer_ms > CONFIG_RULES_DAY_MS)
         return fail_with(why, "answer_timeout can be at most 24h");
     for (uint32_t i = 0; i < m->allow_n; i++) {
-        if (!label_ok(m->allow[i]))
+        if (!label_is_valid(m->allow[i]))
             return fail_with(why, "allow must list names of services");
     }
-    return config_rules_ingress(m, why) && check_fallback(&m->answer, why);
+    return config_rules_check_ingress(m, why) && check_fallback(&m->answer, why);
 }
 
 /* ---- the message bus ---- */
@@ -154,18 +154,19 @@ static bool are_all_valid(const struct bytes *texts, uint32_t n, bool (*is_valid
     return true;
 }
 
-bool config_rules_bus(const struct service_spec *spec, struct buf *why)
+bool config_rules_check_bus(const struct service_spec *spec, struct buf *why)
 {
     const struct bus_spec *b = &spec->bus;
 
-    if (!are_all_valid(b->publish, b->publish_n, subject_ok) ||
-        !are_all_valid(b->subscribe, b->subscribe_n, subject_ok))
+    if (!are_all_valid(b->publish, b->publish_n, subject_is_valid) ||
+        !are_all_valid(b->subscribe, b->subscribe_n, subject_is_valid))
         return fail_with(why,
                          "messages: a subject must be words separated by dots, such as orders.new");
     if (!are_all_valid(b->streams, b->streams_n, subject_is_stream))
         return fail_with(why, "messages.streams: a stream name must be one word without wildcards");
     for (uint32_t i = 0; i < spec->functions_n; i++) {
-        if (!subject_ok(spec->functions[i].name) || !is_one_line(spec->functions[i].name, "*>"))
+        if (!subject_is_valid(spec->functions[i].name) ||
+            !is_one_line(spec->functions[i].name, "*>"))
             return fail_with(
                 why, "functions: a name must be a subject without wildcards, such as shop.price");
     }
@@ -187,6 +188,6 @@ static bool check_hosts(const struct container_spec *c, struct buf *why)
 
 bool config_rules_check(const struct service_spec *spec, struct buf *why)
 {
-    return check_mesh(&spec->mesh, why) && config_rules_bus(spec, why) &&
+    return check_mesh(&spec->mesh, why) && config_rules_check_bus(spec, why) &&
            check_hosts(&spec->container, why);
 }

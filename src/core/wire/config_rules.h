@@ -12,9 +12,9 @@
 
 /* Each returns false and appends the reason to *why if a value is invalid. */
 bool config_rules_check(const struct service_spec *spec, struct buf *why); /* all rules */
-bool config_rules_bus(const struct service_spec *spec, struct buf *why);
+bool config_rules_check_bus(const struct service_spec *spec, struct buf *why);
 /* Does not check the path. */
-bool config_rules_ingress(const struct mesh_spec *mesh, struct buf *why);
+bool config_rules_check_ingress(const struct mesh_spec *mesh, struct buf *why);
 
 /* The name of a header or cookie: letters, digits, '-', '_' and '.'. */
 bool config_rules_is_token(struct bytes text);

@@ -39,10 +39,10 @@ static bool is_mount_point(struct bytes path)
 {
     size_t slash = path.len > 1 && path.data[path.len - 1] == '/';
 
-    return is_absolute(path) && relpath_ok(bytes_of(path.data + 1, path.len - 1 - slash));
+    return is_absolute(path) && relpath_is_valid(bytes_of(path.data + 1, path.len - 1 - slash));
 }
 
-static bool is_local(struct bytes content)
+static bool is_relative_path(struct bytes content)
 {
     return bytes_equal_str(content, ".") || bytes_starts(content, bytes_str("./")) ||
            bytes_starts(content, bytes_str("../"));
@@ -67,9 +67,9 @@ static bool check_options(struct bytes options, const char *const *allowed, stru
     return true;
 }
 
-static bool is_content(struct bytes content)
+static bool is_content_source(struct bytes content)
 {
-    return blob_digest_ok(content) || is_local(content);
+    return blob_digest_is_valid(content) || is_relative_path(content);
 }
 
 static bool check_source(const struct mount_spec *m, struct buf *why)
@@ -84,22 +84,23 @@ static bool check_source(const struct mount_spec *m, struct buf *why)
     switch (m->kind) {
     case MOUNT_KIND_VOLUME:
     case MOUNT_KIND_SLOT:
-        if (m->seed.len && (m->kind == MOUNT_KIND_SLOT || !is_content(m->seed)))
+        if (m->seed.len && (m->kind == MOUNT_KIND_SLOT || !is_content_source(m->seed)))
             return fail_with(
                 why, "only a named volume has a seed, which is ./PATH or the SHA-256 of a blob");
-        return volume_name_ok(m->volume) || fail_with(why, VOLUME_NAME_RULE);
+        return volume_name_is_valid(m->volume) || fail_with(why, VOLUME_NAME_RULE);
     case MOUNT_KIND_HOST:
         return (is_absolute(m->host) || fail_with(why, "a host path must start with /")) &&
                check_options(m->options, host_options, why);
     case MOUNT_KIND_CONTENT:
-        return is_content(m->content) ||
+        return is_content_source(m->content) ||
                fail_with(why, "content must be ./PATH or the SHA-256 of a blob");
     case MOUNT_KIND_TMPFS:
         return check_options(m->options, tmpfs_options, why);
     case MOUNT_KIND_DEVICE:
         return (m->host.len && m->type.len) || fail_with(why, "a device needs a file system type");
     case MOUNT_KIND_SECRET:
-        return label_ok(m->secret) || bytes_starts(m->secret, bytes_str(SEALED_FILE_PREFIX)) ||
+        return label_is_valid(m->secret) ||
+               bytes_starts(m->secret, bytes_str(SEALED_FILE_PREFIX)) ||
                fail_with(
                    why,
                    "a secret's name must consist of lower case letters, digits and inner hyphens");
@@ -107,15 +108,16 @@ static bool check_source(const struct mount_spec *m, struct buf *why)
     return false;
 }
 
-bool container_rules_mount(const struct mount_spec *m, struct buf *why)
+bool container_rules_check_mount(const struct mount_spec *m, struct buf *why)
 {
-    bool stored = m->kind == MOUNT_KIND_VOLUME || m->kind == MOUNT_KIND_SLOT;
+    bool is_volume = m->kind == MOUNT_KIND_VOLUME || m->kind == MOUNT_KIND_SLOT;
     bool has_options =
         m->kind == MOUNT_KIND_HOST || m->kind == MOUNT_KIND_TMPFS || m->kind == MOUNT_KIND_DEVICE;
 
     if (!is_mount_point(m->at))
         return fail_with(why, "a mount point must be an absolute path below /, without . and ..");
-    if (m->subpath.len && ((!stored && m->kind != MOUNT_KIND_CONTENT) || !relpath_ok(m->subpath)))
+    if (m->subpath.len &&
+        ((!is_volume && m->kind != MOUNT_KIND_CONTENT) || !relpath_is_valid(m->subpath)))
         return fail_with(
             why, "a subpath must be a relative path without . and .., in a volume or in content");
     if (m->options.len && !has_options)
@@ -212,10 +214,10 @@ static bool check_device(const struct device_spec *d, struct buf *why)
 
 static bool is_host_name(struct bytes name)
 {
-    return !name.len || (name.len <= 64 && volume_name_ok(name)); /* the kernel's limit */
+    return !name.len || (name.len <= 64 && volume_name_is_valid(name)); /* the kernel's limit */
 }
 
-bool container_rules_settings(const struct service_spec *spec, struct buf *why)
+bool container_rules_check(const struct service_spec *spec, struct buf *why)
 {
     const struct container_spec *c = &spec->container;
     struct bytes sha256 = bytes_str("sha256:");
@@ -228,7 +230,7 @@ bool container_rules_settings(const struct service_spec *spec, struct buf *why)
         return fail_with(why, "the name of an image cannot begin with " IMAGE_REFERENCE_LOGIN);
     if (ok && c->digest.len &&
         (!bytes_starts(c->digest, sha256) ||
-         !blob_digest_ok(bytes_of(c->digest.data + sha256.len, c->digest.len - sha256.len))))
+         !blob_digest_is_valid(bytes_of(c->digest.data + sha256.len, c->digest.len - sha256.len))))
         return fail_with(why, "a digest must be sha256: and 64 hexadecimal digits");
     if (ok && (!is_host_name(c->hostname) || !is_host_name(c->domainname)))
         return fail_with(why,
@@ -240,7 +242,7 @@ bool container_rules_settings(const struct service_spec *spec, struct buf *why)
     for (uint32_t i = 0; ok && i < c->devices_n; i++)
         ok = check_device(&c->devices[i], why);
     for (uint32_t i = 0; ok && i < c->mounts_n; i++) {
-        ok = container_rules_mount(&c->mounts[i], why);
+        ok = container_rules_check_mount(&c->mounts[i], why);
         if (!ok)
             buf_printf(why, " (at " BYTES_FMT ")", BYTES_ARG(c->mounts[i].at));
     }

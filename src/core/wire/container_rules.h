@@ -8,8 +8,8 @@
 #include "core/wire/gen/service.h"
 
 /* Each returns false and appends the reason to *why if the value is invalid. */
-bool container_rules_mount(const struct mount_spec *mount, struct buf *why);
+bool container_rules_check_mount(const struct mount_spec *mount, struct buf *why);
 /* Also checks all mounts. */
-bool container_rules_settings(const struct service_spec *spec, struct buf *why);
+bool container_rules_check(const struct service_spec *spec, struct buf *why);
 
 #endif

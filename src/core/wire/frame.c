@@ -27,7 +27,7 @@ static int read_envelope(struct frame *ret, struct bytes in, struct wire_error *
         return FRAME_GARBAGE;
     assert(none.used_bytes == 0);
     if (ret->envelope.format != FRAME_FORMAT)
-        return set_error(err, FRAME_PROTO, "envelope.format", "of another version");
+        return set_error(err, FRAME_BAD_PROTO, "envelope.format", "of another version");
     ret->payload = bytes_of(in.data + len, in.len - len);
     return 0;
 }
@@ -45,25 +45,25 @@ int frame_unpack(struct frame *ret, struct bytes in, const struct ulid *cluster,
     const struct envelope *e = &ret->envelope;
 
     if (in.len > FRAME_MAX_BYTES)
-        return set_error(err, FRAME_SIZE, "frame", "too large");
+        return set_error(err, FRAME_TOO_LARGE, "frame", "too large");
     int r = read_envelope(ret, in, err);
     if (r != 0)
         return r;
     if (!is_cluster_accepted(e, cluster))
-        return set_error(err, FRAME_CLUSTER, "envelope.cluster", "another cluster's");
+        return set_error(err, FRAME_WRONG_CLUSTER, "envelope.cluster", "another cluster's");
     if (e->proto_min > FRAME_PROTO_MAX)
-        return set_error(err, FRAME_PROTO, "envelope.proto_min",
+        return set_error(err, FRAME_BAD_PROTO, "envelope.proto_min",
                          "newer than this version supports");
     if (e->proto_max < FRAME_PROTO_MIN)
-        return set_error(err, FRAME_PROTO, "envelope.proto_max",
+        return set_error(err, FRAME_BAD_PROTO, "envelope.proto_max",
                          "older than this version supports");
     ret->info = frame_kind(e->kind);
     if (ret->info == NULL)
-        return set_error(err, FRAME_KIND, "envelope.kind", "not known");
+        return set_error(err, FRAME_UNKNOWN_KIND, "envelope.kind", "not known");
     if (ret->info->lane != e->lane)
         return set_error(err, FRAME_GARBAGE, "envelope.lane", "not the lane of this kind");
     if (ret->payload.len > ret->info->max_bytes)
-        return set_error(err, FRAME_SIZE, ret->info->type->name, "too large");
+        return set_error(err, FRAME_TOO_LARGE, ret->info->type->name, "too large");
     return 0;
 }
 

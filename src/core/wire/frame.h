@@ -13,7 +13,8 @@
 
 #define FRAME_FORMAT 1
 /* Bits of envelope.flags. */
-#define FRAME_READS 1u /* the sender reads this host's lookup file: kithd's own HTTP server */
+#define FRAME_READS_LOOKUPS                                                                        \
+    1u /* the sender reads this host's lookup file: kithd's own HTTP server */
 
 /* The inclusive range of supported protocol versions. */
 #define FRAME_PROTO_MIN 1
@@ -34,11 +35,11 @@ struct frame {
 };
 
 enum {
-    FRAME_GARBAGE = 1, /* missing or invalid envelope, or the wrong lane for the kind */
-    FRAME_CLUSTER = 2, /* from another cluster: a reused address, or the wrong shared key */
-    FRAME_PROTO = 3,   /* protocol ranges do not overlap: one side is too old */
-    FRAME_KIND = 4,    /* a message this version does not know */
-    FRAME_SIZE = 5,    /* exceeds the size limit of its kind */
+    FRAME_GARBAGE = 1,       /* missing or invalid envelope, or the wrong lane for the kind */
+    FRAME_WRONG_CLUSTER = 2, /* from another cluster: a reused address, or the wrong shared key */
+    FRAME_BAD_PROTO = 3,     /* protocol ranges do not overlap: one side is too old */
+    FRAME_UNKNOWN_KIND = 4,  /* a message this version does not know */
+    FRAME_TOO_LARGE = 5,     /* exceeds the size limit of its kind */
 };
 
 /* Appends the envelope, unchanged, and the payload. */
@@ -48,8 +49,8 @@ void frame_pack(struct buf *out, const struct envelope *envelope, struct bytes p
  * Splits `in` into envelope and payload. `cluster` is the local cluster id; while it is zero, any cluster is accepted.
  * Hellos and client requests may omit the cluster id, since their sender may know only an address.
  *
- * Returns 0, or one of the errors above with the reason in *err. For FRAME_CLUSTER, FRAME_PROTO and FRAME_KIND,
- * ret->envelope is still filled in, so that the caller can log the sender.
+ * Returns 0, or one of the errors above with the reason in *err. For FRAME_WRONG_CLUSTER, FRAME_BAD_PROTO and
+ * FRAME_UNKNOWN_KIND, ret->envelope is still filled in, so that the caller can log the sender.
  */
 int frame_unpack(struct frame *ret, struct bytes in, const struct ulid *cluster,
                  struct wire_error *err);

@@ -16,8 +16,9 @@ struct bytes image_reference_digest(struct bytes reference)
     struct bytes digest = bytes_of(reference.data + reference.len - len, len);
     struct bytes hex = bytes_of(reference.data + reference.len - BLOB_DIGEST_LEN, BLOB_DIGEST_LEN);
 
-    return bytes_starts(digest, bytes_str(ALGORITHM)) && blob_digest_ok(hex) ? digest
-                                                                             : (struct bytes){0};
+    return bytes_starts(digest, bytes_str(ALGORITHM)) && blob_digest_is_valid(hex)
+               ? digest
+               : (struct bytes){0};
 }
 
 struct bytes image_reference_name(struct bytes reference)
@@ -42,7 +43,7 @@ struct bytes image_reference_of(const struct container_spec *spec, struct arena 
                                   BYTES_ARG(spec->digest)));
 }
 
-struct bytes image_reference_plain(struct bytes reference)
+struct bytes image_reference_strip_login(struct bytes reference)
 {
     const uint8_t *comma = bytes_starts(reference, bytes_str(IMAGE_REFERENCE_LOGIN))
                                ? memchr(reference.data, ',', reference.len)
@@ -100,7 +101,7 @@ static struct image_owner take_owner(struct bytes *reference)
             take_prefix(&rest, owner_prefixes[kind]) ? memchr(rest.data, '/', rest.len) : NULL;
         struct bytes name = bytes_of(rest.data, slash ? (size_t)(slash - rest.data) : 0);
 
-        if (!volume_name_ok(name))
+        if (!volume_name_is_valid(name))
             continue;
         *reference = bytes_of(rest.data + name.len + 1, rest.len - name.len - 1);
         return (struct image_owner){kind, name};
@@ -144,7 +145,8 @@ static bool validate_name(struct bytes name, bool *ret_tagged)
     return name.len > 0 && name.data[name.len - 1] != ':' && name.data[name.len - 1] != '/';
 }
 
-struct bytes image_reference_pushed(struct image_owner owner, struct bytes name, struct arena *mem)
+struct bytes image_reference_for_push(struct image_owner owner, struct bytes name,
+                                      struct arena *mem)
 {
     struct image_owner stated = take_owner(&name);
     bool tagged;
@@ -158,7 +160,7 @@ struct bytes image_reference_pushed(struct image_owner owner, struct bytes name,
         (void)take_prefix(&name, "library/");
     }
     if (owner.kind == IMAGE_OWNER_NONE || !validate_name(name, &tagged) ||
-        (owner.kind != IMAGE_OWNER_CLUSTER && !volume_name_ok(owner.name)))
+        (owner.kind != IMAGE_OWNER_CLUSTER && !volume_name_is_valid(owner.name)))
         return (struct bytes){0};
     struct bytes ret = bytes_str(arena_printf(
         mem, "%s" BYTES_FMT "%s" BYTES_FMT "%s", owner_prefixes[owner.kind], BYTES_ARG(owner.name),

@@ -12,7 +12,7 @@
 struct bytes image_reference_of(const struct container_spec *spec, struct arena *mem);
 
 /* Returns the reference without its login prefix, as a registry expects it. */
-struct bytes image_reference_plain(struct bytes reference);
+struct bytes image_reference_strip_login(struct bytes reference);
 
 /* Sets spec->architectures from platforms such as linux/amd64. Allocates in `mem`. */
 void image_reference_set_platforms(struct container_spec *spec, const struct bytes *platforms,
@@ -57,6 +57,7 @@ struct image_owner image_reference_owner_for(struct bytes stack, struct bytes se
 /* Returns the reference that `name` has when it is pushed for `owner`. The prefixes that builders add are dropped,
  * and the default tag is added. A name that has an owner keeps it. The result is empty if `name` is an OCI layout,
  * is pinned, is invalid or is too long. */
-struct bytes image_reference_pushed(struct image_owner owner, struct bytes name, struct arena *mem);
+struct bytes image_reference_for_push(struct image_owner owner, struct bytes name,
+                                      struct arena *mem);
 
 #endif

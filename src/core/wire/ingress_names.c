@@ -43,7 +43,7 @@ static struct bytes strip_trailing_dots(struct bytes host)
     return host;
 }
 
-struct bytes ingress_name_normal(struct bytes host, struct arena *mem)
+struct bytes ingress_name_normalize(struct bytes host, struct arena *mem)
 {
     host = strip_trailing_dots(host);
     uint8_t *name = arena_alloc(mem, host.len + 1);

@@ -13,7 +13,7 @@ struct ingress_name ingress_names_get(const struct mesh_spec *mesh, uint32_t ind
 void ingress_names_set(struct mesh_spec *mesh, const struct ingress_name *names, uint32_t count);
 
 /* Returns the normal form, allocated in `mem`: lower case, without trailing dots. */
-struct bytes ingress_name_normal(struct bytes host, struct arena *mem);
+struct bytes ingress_name_normalize(struct bytes host, struct arena *mem);
 /* Whether both names have the same normal form. */
 bool ingress_name_equal(struct bytes a, struct bytes b);
 bool ingress_name_is_wildcard(struct bytes host);

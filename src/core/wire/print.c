@@ -7,11 +7,11 @@
 
 void wire_print_hex(struct buf *out, struct bytes b)
 {
-    size_t shown = b.len > WIRE_PRINT_BYTES ? WIRE_PRINT_BYTES : b.len;
+    size_t printed_len = b.len > WIRE_PRINT_BYTES ? WIRE_PRINT_BYTES : b.len;
 
     buf_byte(out, '"');
-    ascii_print_hex(out, bytes_of(b.data, shown));
-    if (shown < b.len)
+    ascii_print_hex(out, bytes_of(b.data, printed_len));
+    if (printed_len < b.len)
         buf_printf(out, "... %zu bytes", b.len);
     buf_byte(out, '"');
 }

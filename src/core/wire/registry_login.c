@@ -58,7 +58,8 @@ struct bytes registry_login_normalize(struct bytes typed, struct arena *mem)
     return without_alias(host);
 }
 
-struct bytes registry_login_secret(struct bytes prefix, struct bytes registry, struct arena *mem)
+struct bytes registry_login_secret_name(struct bytes prefix, struct bytes registry,
+                                        struct arena *mem)
 {
     char *host = arena_str(mem, registry_login_normalize(registry, mem));
     bool ambiguous =

@@ -22,7 +22,8 @@ struct bytes registry_login_registry(struct bytes image);
 struct bytes registry_login_normalize(struct bytes typed, struct arena *mem);
 
 /* Returns the secret's name, allocated in `mem`. `prefix` may be empty. */
-struct bytes registry_login_secret(struct bytes prefix, struct bytes registry, struct arena *mem);
+struct bytes registry_login_secret_name(struct bytes prefix, struct bytes registry,
+                                        struct arena *mem);
 
 /* Returns false if the value is not a login. The parts point into `value`. */
 bool registry_login_split(struct bytes value, struct bytes *ret_registry,

@@ -8,13 +8,13 @@
 
 #include <stdbool.h>
 
-static inline const char *member_state_shown(enum member_state state, bool restarting)
+static inline const char *member_state_label(enum member_state state, bool restarting)
 {
     return state == MEMBER_STATE_DEAD && restarting ? "restarting" : member_state_name(state);
 }
 
 /* Whether the member's instances still count as available. */
-static inline bool member_state_serves(enum member_state state, bool restarting)
+static inline bool member_state_is_serving(enum member_state state, bool restarting)
 {
     return state == MEMBER_STATE_ALIVE || (state == MEMBER_STATE_DEAD && restarting);
 }

@@ -69,7 +69,7 @@ static bool is_url(struct bytes text)
     return !text.len || (text.data[0] == '/' && span_length(text, "/.-_~%:+=,") == text.len);
 }
 
-bool telemetry_rules_syslog(struct syslog_address *ret, struct bytes text)
+bool telemetry_rules_parse_syslog(struct syslog_address *ret, struct bytes text)
 {
     *ret = (struct syslog_address){.transport = SYSLOG_UNIX, .host = bytes_str("/dev/log")};
     if (!text.len)
@@ -110,23 +110,23 @@ int64_t telemetry_rules_since_ms(const struct telemetry_settings *s, enum teleme
     return 0;
 }
 
-bool telemetry_rules_url(struct buf *out, const struct telemetry_settings *s,
-                         enum telemetry_sink sink)
+bool telemetry_rules_print_url(struct buf *out, const struct telemetry_settings *s,
+                               enum telemetry_sink sink)
 {
-    struct bytes own = signal_url(s, sink), base = s->endpoint;
+    struct bytes specific = signal_url(s, sink), base = s->endpoint;
 
-    if (sink >= COUNT(signals) || (!own.len && !base.len))
+    if (sink >= COUNT(signals) || (!specific.len && !base.len))
         return false;
     while (base.len && base.data[base.len - 1] == '/')
         base.len--;
-    if (own.len)
-        buf_append(out, own.data, own.len);
+    if (specific.len)
+        buf_append(out, specific.data, specific.len);
     else
         buf_printf(out, BYTES_FMT "/v1/%s", BYTES_ARG(base), signals[sink]);
     return true;
 }
 
-static uint32_t log_sink(struct bytes name)
+static uint32_t parse_log_sink(struct bytes name)
 {
     return bytes_equal_str(name, "otlp")       ? TELEMETRY_SINK_BIT(TELEMETRY_SINK_OTLP_LOGS)
            : bytes_equal_str(name, "journald") ? TELEMETRY_SINK_BIT(TELEMETRY_SINK_JOURNALD)
@@ -139,7 +139,7 @@ uint32_t telemetry_rules_sinks(const struct telemetry_settings *s)
     uint32_t sinks = 0;
 
     for (uint32_t i = 0; i < s->logs_n; i++)
-        sinks |= log_sink(s->logs[i]);
+        sinks |= parse_log_sink(s->logs[i]);
     if (s->metrics_interval_ms)
         sinks |= TELEMETRY_SINK_BIT(TELEMETRY_SINK_OTLP_METRICS);
     if (s->traces)
@@ -255,9 +255,9 @@ static bool check_endpoints(const struct telemetry_settings *s, struct buf *why)
     uint32_t sinks = telemetry_rules_sinks(s);
 
     for (unsigned sink = 0; sink < COUNT(signals); sink++) {
-        struct bytes own = signal_url(s, (enum telemetry_sink)sink);
+        struct bytes specific = signal_url(s, (enum telemetry_sink)sink);
 
-        if ((own.len && !is_url(own)) || (s->endpoint.len && !is_url(s->endpoint))) {
+        if ((specific.len && !is_url(specific)) || (s->endpoint.len && !is_url(s->endpoint))) {
             buf_str(why, "an endpoint is an http or https URL without a user or a query, such as "
                          "http://collector.example:4318");
             return false;
@@ -268,7 +268,7 @@ static bool check_endpoints(const struct telemetry_settings *s, struct buf *why)
                        signals[sink], signals[sink]);
             return false;
         }
-        if ((sinks & TELEMETRY_SINK_BIT(sink)) && !own.len && !s->endpoint.len) {
+        if ((sinks & TELEMETRY_SINK_BIT(sink)) && !specific.len && !s->endpoint.len) {
             buf_printf(why, "%s need an OTLP receiver: add --endpoint URL", signals[sink]);
             return false;
         }
@@ -281,13 +281,13 @@ bool telemetry_rules_check(const struct telemetry_settings *s, struct buf *why)
     struct syslog_address address;
 
     for (uint32_t i = 0; i < s->logs_n; i++) {
-        if (!log_sink(s->logs[i])) {
+        if (!parse_log_sink(s->logs[i])) {
             buf_printf(why, "logs cannot go to \"" BYTES_FMT "\": choose otlp, journald or syslog",
                        BYTES_ARG(s->logs[i]));
             return false;
         }
     }
-    if (!telemetry_rules_syslog(&address, s->syslog)) {
+    if (!telemetry_rules_parse_syslog(&address, s->syslog)) {
         buf_str(why, "the syslog address is tcp://HOST:PORT, udp://HOST:PORT or unix:///PATH");
         return false;
     }

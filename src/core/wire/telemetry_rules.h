@@ -20,8 +20,8 @@ uint32_t telemetry_rules_sinks(const struct telemetry_settings *s);
 int64_t telemetry_rules_since_ms(const struct telemetry_settings *s, enum telemetry_sink sink);
 
 /* Appends the URL of an OTLP sink. Returns false if it has none. */
-bool telemetry_rules_url(struct buf *out, const struct telemetry_settings *s,
-                         enum telemetry_sink sink);
+bool telemetry_rules_print_url(struct buf *out, const struct telemetry_settings *s,
+                               enum telemetry_sink sink);
 
 /* Whether `text` can be the value of a header. *ret is the text without the white space around it. */
 bool telemetry_rules_header_value(struct bytes text, struct bytes *ret);
@@ -37,6 +37,6 @@ struct syslog_address {
 };
 
 /* Parses a syslog address; empty means /dev/log. *ret borrows from `text`. Returns false if the address is invalid. */
-bool telemetry_rules_syslog(struct syslog_address *ret, struct bytes text);
+bool telemetry_rules_parse_syslog(struct syslog_address *ret, struct bytes text);
 
 #endif

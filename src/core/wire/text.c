@@ -85,7 +85,7 @@ struct bytes wire_text_clip(struct bytes text, size_t max)
     return bytes_of(text.data, max);
 }
 
-struct bytes wire_text_make(struct arena *mem, struct bytes raw, size_t max)
+struct bytes wire_text_sanitize(struct arena *mem, struct bytes raw, size_t max)
 {
     if (wire_text_ok(raw))
         return arena_bytes(mem, wire_text_clip(raw, max));
@@ -110,7 +110,7 @@ struct bytes wire_text_format(struct arena *mem, size_t max, const char *format,
 {
     struct buf raw = {0};
     buf_vprintf(&raw, format, args);
-    struct bytes text = wire_text_make(mem, buf_bytes(&raw), max);
+    struct bytes text = wire_text_sanitize(mem, buf_bytes(&raw), max);
     buf_deinit(&raw);
     return text;
 }

@@ -16,8 +16,8 @@ struct bytes wire_text_clip(struct bytes text, size_t max);
  * Converts untrusted bytes, such as a process's output, to valid text of at most `max` bytes, allocated in `mem`. Each
  * invalid byte becomes U+FFFD.
  */
-struct bytes wire_text_make(struct arena *mem, struct bytes raw, size_t max);
-/* Like wire_text_make(), from a format string. Messages for users are truncated rather than rejected. */
+struct bytes wire_text_sanitize(struct arena *mem, struct bytes raw, size_t max);
+/* Like wire_text_sanitize(), from a format string. Messages for users are truncated rather than rejected. */
 struct bytes wire_text_format(struct arena *mem, size_t max, const char *format, va_list args)
     __attribute__((format(printf, 3, 0)));
 

@@ -20,8 +20,8 @@
 struct task {
     struct task *next;
     struct job *job;
-    const struct effect_acme *e; /* points into `job` */
-    struct name_check *check;    /* NULL if the task is a certificate order */
+    const struct effect_acme *effect; /* points into `job` */
+    struct name_check *check;         /* NULL if the task is a certificate order */
     struct lego lego;
 };
 
@@ -50,7 +50,7 @@ static void task_free(struct task **at)
 static struct task **find_task(struct acme_actor *a, const char *id)
 {
     struct task **at = &a->tasks;
-    while (*at != NULL && strcmp(ulid_text(&(*at)->e->id).s, id) != 0)
+    while (*at != NULL && strcmp(ulid_text(&(*at)->effect->id).s, id) != 0)
         at = &(*at)->next;
     return at;
 }
@@ -76,7 +76,7 @@ static void release_run(struct acme_actor *a, const char *id)
 /* Returns false if the task has already finished, with its result in *r. */
 static bool start_task(struct acme_actor *a, struct task *task, struct report *r)
 {
-    const struct effect_acme *e = task->e;
+    const struct effect_acme *e = task->effect;
     struct acme_result *result = &r->event.acme;
     if (e->task == ACME_TASK_ORDER)
         return lego_start(&task->lego, a->root, e, result, &r->mem);
@@ -101,7 +101,7 @@ static void handle_job(struct acme_actor *a, struct job *job)
     }
     struct task *task = mem_alloc(sizeof *task);
     struct report *r = result_new(e);
-    *task = (struct task){.next = a->tasks, .job = job, .e = e};
+    *task = (struct task){.next = a->tasks, .job = job, .effect = e};
     a->tasks = task;
     if (start_task(a, task, r)) {
         report_free(r);
@@ -119,8 +119,8 @@ static void handle_http_responses(struct acme_actor *a)
     struct http_response result;
     int count = epoll_wait(a->epoll_fd, events, EVENTS_MAX, 0);
     for (int i = 0; i < count; i++)
-        http_get_ready(a->http, (int)(uint32_t)events[i].data.u64, events[i].events);
-    http_get_time(a->http, clock_now_us());
+        http_get_on_ready(a->http, (int)(uint32_t)events[i].data.u64, events[i].events);
+    http_get_on_timer(a->http, clock_now_us());
     while (http_get_next(a->http, &result))
         name_check_on_response(&result);
 }
@@ -129,17 +129,17 @@ static void handle_http_responses(struct acme_actor *a)
 static bool poll_task(struct acme_actor *a, struct task *task, struct report *r)
 {
     if (task->check != NULL)
-        return name_check_turn(task->check, &r->event.acme, &r->mem);
+        return name_check_poll(task->check, &r->event.acme, &r->mem);
     if (!lego_has_ended(&task->lego))
         return false;
-    lego_result(a->root, task->e, &r->event.acme, &r->mem);
+    lego_read_result(a->root, task->effect, &r->event.acme, &r->mem);
     return true;
 }
 
 static void poll_tasks(struct acme_actor *a)
 {
     for (struct task **at = &a->tasks; *at != NULL;) {
-        struct report *r = result_new((*at)->e);
+        struct report *r = result_new((*at)->effect);
         if (poll_task(a, *at, r)) {
             actor_msg_send(a->pipe, r);
             task_free(at);

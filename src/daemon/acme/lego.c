@@ -24,10 +24,10 @@
 
 /* File names in the directory of a run. Only WORK_DIR belongs to lego's user. The CA's URL is called `directory` in
  * ACME and in the settings. */
-#define PROCESS   "process"
-#define DIRECTORY "directory"
-#define OUTPUT    "output"
-#define WORK      "work"
+#define PROCESS_FILE "process"
+#define CA_URL_FILE  "directory"
+#define OUTPUT_FILE  "output"
+#define WORK_DIR     "work"
 
 #define ARGS_MAX           64
 #define READ_MAX           65536
@@ -36,10 +36,10 @@
 
 static uid_t lego_user(void)
 {
-    return geteuid() == 0 ? own_user_builtin(bytes_str("kith-acme")) : geteuid();
+    return geteuid() == 0 ? own_user_builtin_id(bytes_str("kith-acme")) : geteuid();
 }
 
-static const char *directory_of(const char *root, const struct effect_acme *task, struct arena *mem)
+static const char *run_dir_path(const char *root, const struct effect_acme *task, struct arena *mem)
 {
     return arena_printf(mem, "%s/%s", root, ulid_text(&task->id).s);
 }
@@ -56,7 +56,7 @@ bool lego_is_installed(struct acme_result *ret, struct arena *mem)
 
 static bool find_process(struct process *ret, const char *dir, struct arena *mem)
 {
-    char boot[PROCFS_BOOT_ID_LEN + 1], *rest = arena_str(mem, rundir_read(dir, PROCESS, mem));
+    char boot[PROCFS_BOOT_ID_LEN + 1], *rest = arena_str(mem, rundir_read(dir, PROCESS_FILE, mem));
     long pid = strtol(rest, &rest, 10);
     uint64_t start_time = strtoull(rest, &rest, 10);
     procfs_boot_id(boot);
@@ -70,7 +70,7 @@ static void record_process(const struct process *p, const char *dir, struct aren
     procfs_boot_id(boot);
     const char *text = arena_printf(mem, "%d %llu %s", (int)p->pid,
                                     (unsigned long long)procfs_start_time_any(p->pid), boot);
-    (void)rundir_write(dir, PROCESS, bytes_str(text), /* sync= */ false);
+    (void)rundir_write(dir, PROCESS_FILE, bytes_str(text), /* sync= */ false);
 }
 
 bool lego_has_ended(struct lego *l)
@@ -134,7 +134,7 @@ static const char *account_path(const struct https_settings *s, struct arena *me
     host[strcspn(host, "/")] = '\0';
     for (char *colon; (colon = strchr(host, ':')) != NULL;)
         *colon = '_';
-    return arena_printf(mem, WORK "/accounts/%s/" BYTES_FMT "/keys/" BYTES_FMT ".key", host,
+    return arena_printf(mem, WORK_DIR "/accounts/%s/" BYTES_FMT "/keys/" BYTES_FMT ".key", host,
                         BYTES_ARG(s->email), BYTES_ARG(s->email));
 }
 
@@ -143,14 +143,14 @@ static bool make_files(const char *root, const char *dir, const struct effect_ac
 {
     const struct https_settings *s = &task->settings;
     if ((mkdir(root, 0700) != 0 && errno != EEXIST) || mkdir(dir, 0700) != 0 ||
-        rundir_write(dir, DIRECTORY, s->directory, /* sync= */ false) != 0)
+        rundir_write(dir, CA_URL_FILE, s->directory, /* sync= */ false) != 0)
         return false;
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return false;
     bool made = put_file(fd, account_path(s, mem), task->pem) &&
-                put_file(fd, WORK "/ca.pem", s->ca_certificates) &&
-                put_file(fd, WORK "/webroot/unused", (struct bytes){0});
+                put_file(fd, WORK_DIR "/ca.pem", s->ca_certificates) &&
+                put_file(fd, WORK_DIR "/webroot/unused", (struct bytes){0});
     close(fd);
     return made;
 }
@@ -237,7 +237,7 @@ static void make_command(struct command *c, const char *dir, const struct effect
     const struct bytes none = {0};
     unsigned uid = lego_user();
     add_args(c, "/usr/bin/env --default-signal -C",
-             bytes_str(arena_printf(c->mem, "%s/" WORK, dir)));
+             bytes_str(arena_printf(c->mem, "%s/" WORK_DIR, dir)));
     if (geteuid() == 0)
         add_args(c,
                  arena_printf(c->mem, "setpriv --reuid=%u --regid=%u --clear-groups --no-new-privs",
@@ -264,8 +264,8 @@ static bool spawn_lego(struct lego *l, const char *dir, const struct effect_acme
     struct command command = {.mem = mem};
     struct launched child;
     int input = open_script(task);
-    int output =
-        open(arena_printf(mem, "%s/" OUTPUT, dir), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    int output = open(arena_printf(mem, "%s/" OUTPUT_FILE, dir),
+                      O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     make_command(&command, dir, task);
     l->running =
         input >= 0 && output >= 0 &&
@@ -288,9 +288,9 @@ static bool spawn_lego(struct lego *l, const char *dir, const struct effect_acme
 bool lego_start(struct lego *l, const char *root, const struct effect_acme *task,
                 struct acme_result *ret, struct arena *mem)
 {
-    const char *dir = directory_of(root, task, mem);
-    if (rundir_read(dir, PROCESS, mem).len > 0 &&
-        bytes_equal(rundir_read(dir, DIRECTORY, mem), task->settings.directory)) {
+    const char *dir = run_dir_path(root, task, mem);
+    if (rundir_read(dir, PROCESS_FILE, mem).len > 0 &&
+        bytes_equal(rundir_read(dir, CA_URL_FILE, mem), task->settings.directory)) {
         l->running = find_process(&l->process, dir, mem);
         return true;
     }
@@ -313,8 +313,8 @@ static void read_certificate(const char *dir, const struct effect_acme *task,
     struct buf pem = {0};
     if (*name == '*')
         *name = '_';
-    read_file_tail(&pem, dir, arena_printf(mem, WORK "/certificates/%s.crt", name));
-    read_file_tail(&pem, dir, arena_printf(mem, WORK "/certificates/%s.key", name));
+    read_file_tail(&pem, dir, arena_printf(mem, WORK_DIR "/certificates/%s.crt", name));
+    read_file_tail(&pem, dir, arena_printf(mem, WORK_DIR "/certificates/%s.key", name));
     pem_inspect(ret, buf_bytes(&pem), task->name, clock_wall_us() / KITH_SEC, mem);
     keys_wipe(pem.data, pem.len);
     buf_deinit(&pem);
@@ -327,20 +327,20 @@ static void read_error(const char *dir, const struct effect_acme *task, struct a
     struct buf output = {0};
     for (uint32_t i = 0; i < task->credentials_n; i++)
         secrets[i] = trimmed_credential(task, i);
-    read_file_tail(&output, dir, OUTPUT);
+    read_file_tail(&output, dir, OUTPUT_FILE);
     lego_output_read(ret, buf_bytes(&output), secrets, task->credentials_n, mem);
     buf_deinit(&output);
 }
 
-void lego_result(const char *root, const struct effect_acme *task, struct acme_result *ret,
-                 struct arena *mem)
+void lego_read_result(const char *root, const struct effect_acme *task, struct acme_result *ret,
+                      struct arena *mem)
 {
-    const char *dir = directory_of(root, task, mem);
+    const char *dir = run_dir_path(root, task, mem);
     struct buf text = {0};
     read_certificate(dir, task, ret, mem);
     if (ret->outcome == ACME_OUTCOME_DONE)
         return;
-    read_file_tail(&text, dir, WORK "/status");
+    read_file_tail(&text, dir, WORK_DIR "/status");
     long status = text.len > 0 ? strtol(buf_cstr(&text), NULL, 10) : -1;
     buf_deinit(&text);
     if (status == TIMED_OUT) {

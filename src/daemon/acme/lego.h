@@ -27,8 +27,8 @@ bool lego_start(struct lego *l, const char *root, const struct effect_acme *task
                 struct acme_result *ret, struct arena *mem);
 bool lego_has_ended(struct lego *l);
 /* Fills *ret with the certificate or the error of a run that has ended. Allocates in `mem`. */
-void lego_result(const char *root, const struct effect_acme *task, struct acme_result *ret,
-                 struct arena *mem);
+void lego_read_result(const char *root, const struct effect_acme *task, struct acme_result *ret,
+                      struct arena *mem);
 /* Does not stop the process. */
 void lego_deinit(struct lego *l);
 

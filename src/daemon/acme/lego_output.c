@@ -90,7 +90,7 @@ static int64_t parse_retry_ms(const char *message)
         return 0;
     int64_t second =
         parse_digits(at + 11, 2) * 3600 + parse_digits(at + 14, 2) * 60 + parse_digits(at + 17, 2);
-    return (civil_days(date) * CIVIL_DAY + second) * 1000;
+    return (civil_to_days(date) * CIVIL_DAY + second) * 1000;
 }
 
 static enum acme_outcome outcome_of(const char *message)
@@ -111,6 +111,6 @@ void lego_output_read(struct acme_result *ret, struct bytes output, const struct
     const char *message = line.len > 0 ? buf_cstr(&line) : "lego has failed without a message";
     ret->outcome = outcome_of(message);
     ret->retry_ms = ret->outcome == ACME_OUTCOME_RATE_LIMITED ? parse_retry_ms(message) : 0;
-    ret->error = wire_text_make(mem, bytes_str(message), ACME_RESULT_ERROR_MAX);
+    ret->error = wire_text_sanitize(mem, bytes_str(message), ACME_RESULT_ERROR_MAX);
     buf_deinit(&line);
 }

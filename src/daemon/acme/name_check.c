@@ -46,8 +46,10 @@ void name_check_start(struct name_check *c, const struct effect_acme *task, stru
     struct launched child;
     uint8_t random[24];
     int fd = memfd_create("getent", MFD_CLOEXEC);
-    *c = (struct name_check){
-        .task = task, .http = http, .output_fd = -1, .until_us = clock_now_us() + NAME_CHECK_TIME};
+    *c = (struct name_check){.task = task,
+                             .http = http,
+                             .output_fd = -1,
+                             .deadline_us = clock_now_us() + NAME_CHECK_TIMEOUT};
     identity_random(random, sizeof random);
     base64_print(&c->token, bytes_of(random, sizeof random), BASE64_URL);
     if (fd >= 0 && launcher_start_with_stdio(
@@ -86,10 +88,10 @@ static void fetch_challenge(struct name_check *c, const char *address)
     const char *why = "is link-local";
     hostport_print(&endpoint, bytes_str(address), PORT);
     const char *host = arena_printf(&mem, "Host: " BYTES_FMT, BYTES_ARG(c->task->name));
-    struct http_call q = {.url = arena_printf(&mem, "http://%s/.well-known/acme-challenge/%s",
-                                              buf_cstr(&endpoint), buf_cstr(&c->token)),
-                          .headers = &host,
-                          .headers_n = 1};
+    struct http_call call = {.url = arena_printf(&mem, "http://%s/.well-known/acme-challenge/%s",
+                                                 buf_cstr(&endpoint), buf_cstr(&c->token)),
+                             .headers = &host,
+                             .headers_n = 1};
     if (ipaddr_scope(bytes_str(address)) == IPADDR_LINK_LOCAL) {
         fail_no_address(c,
                         c->error.len > 0
@@ -98,7 +100,7 @@ static void fetch_challenge(struct name_check *c, const char *address)
     } else if (has_route(buf_cstr(&endpoint))) {
         target->check = c;
         snprintf(target->address, sizeof target->address, "%.47s", address);
-        target->request = http_get_start(c->http, &q, target, &why);
+        target->request = http_get_start(c->http, &call, target, &why);
         c->targets_n++;
         if (target->request == NULL)
             fail_unreachable(c, address, arena_printf(&mem, "cannot be queried: %s", why));
@@ -138,7 +140,7 @@ static void fetch_all(struct name_check *c)
             "the name does not resolve: add A or AAAA records with the addresses of the ingress hosts");
     else if (c->targets_n == 0)
         fail_unreachable(c, first, "has no route from this host");
-    c->until_us = clock_now_us() + NAME_CHECK_TIME;
+    c->deadline_us = clock_now_us() + NAME_CHECK_TIMEOUT;
 }
 
 void name_check_on_response(const struct http_response *result)
@@ -160,13 +162,13 @@ void name_check_on_response(const struct http_response *result)
     arena_deinit(&mem);
 }
 
-bool name_check_turn(struct name_check *c, struct acme_result *ret, struct arena *mem)
+bool name_check_poll(struct name_check *c, struct acme_result *ret, struct arena *mem)
 {
-    if (c->output_fd >= 0 && (process_has_exited(&c->getent) || clock_now_us() >= c->until_us))
+    if (c->output_fd >= 0 && (process_has_exited(&c->getent) || clock_now_us() >= c->deadline_us))
         fetch_all(c);
     bool pending = c->output_fd >= 0;
     for (uint32_t i = 0; i < c->targets_n; i++) {
-        if (c->targets[i].request != NULL && clock_now_us() >= c->until_us)
+        if (c->targets[i].request != NULL && clock_now_us() >= c->deadline_us)
             fail_unreachable(c, c->targets[i].address, "does not answer in time");
         pending = pending || c->targets[i].request != NULL;
     }

@@ -13,14 +13,14 @@
 #include "lib/os/procfs.h"
 
 #define NAME_CHECK_ADDRESSES 32
-#define NAME_CHECK_TIME      (15 * KITH_SEC) /* timeout for resolving, and again for fetching */
+#define NAME_CHECK_TIMEOUT   (15 * KITH_SEC) /* timeout for resolving, and again for fetching */
 
 struct name_check { /* must not move after name_check_start() */
     const struct effect_acme *task;
     struct http_get *http;
     struct process getent;
     int output_fd; /* getent's output; -1 if getent is not running */
-    kith_time until_us;
+    kith_time deadline_us;
     struct buf token;
     struct name_target {
         struct name_check *check;
@@ -37,7 +37,7 @@ void name_check_start(struct name_check *c, const struct effect_acme *task, stru
 /* Call with each result from `http`. */
 void name_check_on_response(const struct http_response *result);
 /* Advances the check. Returns true once it has finished, with any error in *ret. */
-bool name_check_turn(struct name_check *c, struct acme_result *ret, struct arena *mem);
+bool name_check_poll(struct name_check *c, struct acme_result *ret, struct arena *mem);
 void name_check_deinit(struct name_check *c);
 
 #endif

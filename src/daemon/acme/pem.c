@@ -154,7 +154,7 @@ static struct bytes issuer_of(gnutls_x509_crt_t leaf, struct arena *mem)
                                                  part, &size) == 0)
             buf_printf(&text, "%s%.*s", text.len ? " " : "", (int)size, part);
     }
-    struct bytes issuer = wire_text_make(mem, buf_bytes(&text), ACME_RESULT_ISSUER_MAX);
+    struct bytes issuer = wire_text_sanitize(mem, buf_bytes(&text), ACME_RESULT_ISSUER_MAX);
     buf_deinit(&text);
     return issuer;
 }

@@ -20,10 +20,10 @@
 
 struct operation { /* a notification or remediation step in progress */
     struct alert_sender *sender;
-    uint64_t number; /* 0 if this entry is unused */
-    void *request;   /* of http_get */
+    uint64_t id;   /* 0 if this entry is unused */
+    void *request; /* of http_get */
     struct program program;
-    kith_time until_us;
+    kith_time deadline_us;
     bool is_remediation;
 };
 
@@ -44,27 +44,27 @@ static void report_notified(const struct alert_sender *s, uint64_t number, const
     actor_msg_send(s->pipe, r);
 }
 
-static void report_remediated(const struct operation *m, bool refused, const char *text)
+static void report_remediated(const struct operation *op, bool refused, const char *text)
 {
     struct report *r = report_new(EVENT_REMEDIATED);
-    r->event.remediated.number = m->number;
+    r->event.remediated.number = op->id;
     r->event.remediated.refused = refused;
-    r->event.remediated.text = wire_text_make(&r->mem, bytes_str(text), HEAL_TRY_TEXT_MAX);
-    actor_msg_send(m->sender->pipe, r);
+    r->event.remediated.text = wire_text_sanitize(&r->mem, bytes_str(text), HEAL_TRY_TEXT_MAX);
+    actor_msg_send(op->sender->pipe, r);
 }
 
 /* Reports the result and frees the entry. For a notification, an empty `why` means success. */
-static void finish_operation(struct operation *m, const char *why)
+static void finish_operation(struct operation *op, const char *why)
 {
-    if (m->request != NULL)
-        http_get_cancel(m->request);
-    program_stop(&m->program);
-    if (m->is_remediation)
-        report_remediated(m, /* refused= */ true, why);
+    if (op->request != NULL)
+        http_get_cancel(op->request);
+    program_stop(&op->program);
+    if (op->is_remediation)
+        report_remediated(op, /* refused= */ true, why);
     else
-        report_notified(m->sender, m->number, why);
-    m->request = NULL;
-    m->number = 0;
+        report_notified(op->sender, op->id, why);
+    op->request = NULL;
+    op->id = 0;
 }
 
 /* ---- HTTP ---- */
@@ -81,7 +81,7 @@ static const char *alertmanager_url(struct bytes base, struct arena *mem)
     return arena_printf(mem, "%s%s", arena_str(mem, base), has_path ? "" : path);
 }
 
-static void post_alerts(struct operation *m, const struct effect_notify *e,
+static void post_alerts(struct operation *op, const struct effect_notify *e,
                         const struct alert_list *list)
 {
     static const char *const headers[] = {"Content-Type: application/json", "User-Agent: kith"};
@@ -89,17 +89,17 @@ static void post_alerts(struct operation *m, const struct effect_notify *e,
     struct arena mem = {0};
     const char *why = NULL;
     if (e->webhook.len > 0)
-        view_alerts_webhook(&body, list);
+        view_alerts_write_webhook(&body, list);
     else
-        view_alerts_alertmanager(&body, list, &e->cluster, clock_wall_us() / KITH_MS);
-    struct http_call q = {.url = e->webhook.len > 0 ? arena_str(&mem, e->webhook)
-                                                    : alertmanager_url(e->alertmanager, &mem),
-                          .headers = headers,
-                          .headers_n = sizeof headers / sizeof *headers,
-                          .body = buf_bytes(&body)};
-    m->request = http_get_start(m->sender->http, &q, m, &why);
-    if (m->request == NULL)
-        finish_operation(m, why);
+        view_alerts_write_alertmanager(&body, list, &e->cluster, clock_wall_us() / KITH_MS);
+    struct http_call call = {.url = e->webhook.len > 0 ? arena_str(&mem, e->webhook)
+                                                       : alertmanager_url(e->alertmanager, &mem),
+                             .headers = headers,
+                             .headers_n = sizeof headers / sizeof *headers,
+                             .body = buf_bytes(&body)};
+    op->request = http_get_start(op->sender->http, &call, op, &why);
+    if (op->request == NULL)
+        finish_operation(op, why);
     buf_deinit(&body);
     arena_deinit(&mem);
 }
@@ -109,19 +109,19 @@ static void handle_http_responses(struct alert_sender *s)
     struct http_response r;
     char why[64];
     while (http_get_next(s->http, &r)) {
-        struct operation *m = r.owner;
-        m->request = NULL;
+        struct operation *op = r.owner;
+        op->request = NULL;
         snprintf(why, sizeof why, "it answers with status %ld", r.status);
         if (r.status >= 200 && r.status <= 299)
-            finish_operation(m, "");
+            finish_operation(op, "");
         else
-            finish_operation(m, r.status != 0 ? why : r.summary);
+            finish_operation(op, r.status != 0 ? why : r.summary);
     }
 }
 
 /* ---- email ---- */
 
-static void on_sent(void *arg, int status, const char *why)
+static void on_sendmail_ended(void *arg, int status, const char *why)
 {
     finish_operation(arg, status == 0 ? "" : why);
 }
@@ -139,7 +139,7 @@ static void write_all(int fd, struct bytes text)
     }
 }
 
-static void send_email(struct operation *m, const struct effect_notify *e,
+static void send_email(struct operation *op, const struct effect_notify *e,
                        const struct alert_list *list)
 {
     struct buf text = {0}, why = {0};
@@ -147,12 +147,12 @@ static void send_email(struct operation *m, const struct effect_notify *e,
     struct program_plan plan = {
         .argv = {"sendmail", "-i", "--", arena_str(&mem, e->mail)},
         .piped = true,
-        .ended = on_sent,
-        .arg = m,
+        .on_exit = on_sendmail_ended,
+        .arg = op,
     };
-    view_alerts_mail(&text, list, e->mail);
-    if (program_start(&m->program, &m->sender->set, &plan, &why) != 0) {
-        finish_operation(m, buf_cstr(&why));
+    view_alerts_write_mail(&text, list, e->mail);
+    if (program_start(&op->program, &op->sender->set, &plan, &why) != 0) {
+        finish_operation(op, buf_cstr(&why));
     } else {
         write_all(plan.to_fd, buf_bytes(&text));
         close(plan.to_fd);
@@ -167,35 +167,35 @@ static void send_email(struct operation *m, const struct effect_notify *e,
 
 static void on_step_ended(void *arg, int status, const char *why)
 {
-    struct operation *m = arg;
-    const char *output = m->program.stderr_text;
+    struct operation *op = arg;
+    const char *output = op->program.stderr_text;
     if (status != 0) {
-        finish_operation(m, why);
+        finish_operation(op, why);
         return;
     }
-    m->program.stderr_text[strcspn(output, "\n")] = '\0';
-    report_remediated(m, /* refused= */ false, *output != '\0' ? output : "it worked");
-    m->number = 0;
+    op->program.stderr_text[strcspn(output, "\n")] = '\0';
+    report_remediated(op, /* refused= */ false, *output != '\0' ? output : "it worked");
+    op->id = 0;
 }
 
 /* The result of a step is replicated and shown to viewers, so a hook's output goes to this host's log instead. */
 static void on_hook_ended(void *arg, int status, const char *why)
 {
-    struct operation *m = arg;
+    struct operation *op = arg;
     char text[96];
     (void)why;
-    if (m->program.stderr_text[0] != '\0')
-        log_line(LOG_INFO_, "the hook printed: %s", m->program.stderr_text);
+    if (op->program.stderr_text[0] != '\0')
+        log_line(LOG_INFO_, "the hook printed: %s", op->program.stderr_text);
     snprintf(text, sizeof text, "the hook %s %d; its output is in the log of kithd",
              status < 0 ? "was killed by signal" : "exited with status", abs(status));
-    m->program.stderr_text[0] = '\0';
-    on_step_ended(m, status, text);
+    op->program.stderr_text[0] = '\0';
+    on_step_ended(op, status, text);
 }
 
 /* Builds the command of a remediation step (`mend` in the generated types) in `mem`. Returns false, with the reason
  * in *ret_why, if this host cannot run it. */
-static bool remediator_plan(const struct remediator_config *config, const struct effect_mend *e,
-                            struct program_plan *ret, const char **ret_why, struct arena *mem)
+static bool plan_remediation(const struct remediator_config *config, const struct effect_mend *e,
+                             struct program_plan *ret, const char **ret_why, struct arena *mem)
 {
     *ret = (struct program_plan){0};
     if (e->hook && config->hook == NULL) {
@@ -214,19 +214,19 @@ static bool remediator_plan(const struct remediator_config *config, const struct
     return true;
 }
 
-static void start_remediation(struct operation *m, const struct effect_mend *e)
+static void start_remediation(struct operation *op, const struct effect_mend *e)
 {
     struct arena mem = {0};
     struct program_plan plan;
     struct buf text = {0};
     const char *why = NULL;
-    if (!remediator_plan(m->sender->config, e, &plan, &why, &mem)) {
-        finish_operation(m, why);
+    if (!plan_remediation(op->sender->config, e, &plan, &why, &mem)) {
+        finish_operation(op, why);
     } else {
-        plan.ended = e->hook ? on_hook_ended : on_step_ended;
-        plan.arg = m;
-        if (program_start(&m->program, &m->sender->set, &plan, &text) != 0)
-            finish_operation(m, buf_cstr(&text));
+        plan.on_exit = e->hook ? on_hook_ended : on_step_ended;
+        plan.arg = op;
+        if (program_start(&op->program, &op->sender->set, &plan, &text) != 0)
+            finish_operation(op, buf_cstr(&text));
     }
     buf_deinit(&text);
     arena_deinit(&mem);
@@ -239,16 +239,16 @@ static struct operation *alloc_operation(struct alert_sender *s, uint64_t number
                                          bool is_remediation, kith_time timeout_us)
 {
     static const char why[] = "too many notifications are in progress";
-    struct operation full = {.sender = s, .number = number};
-    struct operation *m = s->operations;
-    while (m < s->operations + ALERT_SENDER_MAX && m->number != 0)
-        m++;
-    if (m < s->operations + ALERT_SENDER_MAX) {
-        m->sender = s;
-        m->number = number;
-        m->is_remediation = is_remediation;
-        m->until_us = clock_now_us() + timeout_us;
-        return m;
+    struct operation full = {.sender = s, .id = number};
+    struct operation *op = s->operations;
+    while (op < s->operations + ALERT_SENDER_MAX && op->id != 0)
+        op++;
+    if (op < s->operations + ALERT_SENDER_MAX) {
+        op->sender = s;
+        op->id = number;
+        op->is_remediation = is_remediation;
+        op->deadline_us = clock_now_us() + timeout_us;
+        return op;
     }
     if (is_remediation)
         report_remediated(&full, /* refused= */ true, why);
@@ -259,47 +259,47 @@ static struct operation *alloc_operation(struct alert_sender *s, uint64_t number
 
 static void start_notification(struct alert_sender *s, const struct effect_notify *e)
 {
-    struct operation *m =
+    struct operation *op =
         alloc_operation(s, e->number, /* is_remediation= */ false, ALERT_SENDER_TIMEOUT);
     struct alert_list list;
     struct arena mem = {0};
     struct wire_error err;
-    if (m == NULL)
+    if (op == NULL)
         return;
     if (alert_list_decode(&list, e->alerts, &mem, &err) != 0)
-        finish_operation(m, "the message cannot be read");
+        finish_operation(op, "the message cannot be read");
     else if (e->mail.len == 0)
-        post_alerts(m, e, &list);
+        post_alerts(op, e, &list);
     else
-        send_email(m, e, &list);
+        send_email(op, e, &list);
     arena_deinit(&mem);
 }
 
 static void handle_effect(struct alert_sender *s, const struct effect *e)
 {
-    struct operation *m = NULL;
+    struct operation *op = NULL;
     if (e->kind == EFFECT_NOTIFY)
         start_notification(s, &e->notify);
     else
-        m = alloc_operation(s, e->mend.number, /* is_remediation= */ true,
-                            e->mend.timeout_ms * KITH_MS);
-    if (m != NULL)
-        start_remediation(m, &e->mend);
+        op = alloc_operation(s, e->mend.number, /* is_remediation= */ true,
+                             e->mend.timeout_ms * KITH_MS);
+    if (op != NULL)
+        start_remediation(op, &e->mend);
 }
 
 static void expire_operations(struct alert_sender *s, kith_time now_us)
 {
-    for (struct operation *m = s->operations; m < s->operations + ALERT_SENDER_MAX; m++)
-        if (m->number != 0 && now_us >= m->until_us)
-            finish_operation(m, "it does not answer");
+    for (struct operation *op = s->operations; op < s->operations + ALERT_SENDER_MAX; op++)
+        if (op->id != 0 && now_us >= op->deadline_us)
+            finish_operation(op, "it does not answer");
 }
 
 static kith_time next_deadline(const struct alert_sender *s)
 {
     kith_time at_us = http_get_deadline(s->http);
-    for (const struct operation *m = s->operations; m < s->operations + ALERT_SENDER_MAX; m++)
-        if (m->number != 0)
-            at_us = kith_time_min(at_us, m->until_us);
+    for (const struct operation *op = s->operations; op < s->operations + ALERT_SENDER_MAX; op++)
+        if (op->id != 0)
+            at_us = kith_time_min(at_us, op->deadline_us);
     return at_us;
 }
 
@@ -309,8 +309,8 @@ static void run_turn(struct alert_sender *s, bool *ret_end)
     pollset_wait(&s->set, next_deadline(s));
     int count = epoll_wait(s->epoll_fd, events, EVENTS_MAX, 0);
     for (int i = 0; i < count; i++)
-        http_get_ready(s->http, (int)(uint32_t)events[i].data.u64, events[i].events);
-    http_get_time(s->http, clock_now_us());
+        http_get_on_ready(s->http, (int)(uint32_t)events[i].data.u64, events[i].events);
+    http_get_on_timer(s->http, clock_now_us());
     handle_http_responses(s);
     expire_operations(s, clock_now_us());
     for (struct job *j; (j = actor_msg_receive(s->pipe, ret_end)) != NULL;) {
@@ -323,7 +323,7 @@ static void run_actor(zsock_t *pipe, void *arg)
 {
     struct alert_sender *s = arg;
     struct pollset_item jobs = {0}, events = {0};
-    bool over = false;
+    bool end = false;
     s->pipe = pipe;
     s->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     pollset_init(&s->set);
@@ -331,11 +331,11 @@ static void run_actor(zsock_t *pipe, void *arg)
     pollset_add_fd(&s->set, &events, s->epoll_fd, /* on_ready= */ NULL, /* arg= */ NULL);
     s->http = http_get_new(s->epoll_fd, /* tag= */ 0);
     zsock_signal(pipe, 0);
-    while (!over)
-        run_turn(s, &over);
-    for (struct operation *m = s->operations; m < s->operations + ALERT_SENDER_MAX; m++)
-        if (m->number != 0)
-            finish_operation(m, "kithd is shutting down");
+    while (!end)
+        run_turn(s, &end);
+    for (struct operation *op = s->operations; op < s->operations + ALERT_SENDER_MAX; op++)
+        if (op->id != 0)
+            finish_operation(op, "kithd is shutting down");
     pollset_remove(&jobs);
     pollset_remove(&events);
     pollset_deinit(&s->set);

@@ -44,7 +44,7 @@ struct report *log_actor_read(const char *data, const struct effect_read_log *re
     }
     const char *dir = arena_printf(&r->mem, "%s/%s", run, ulid_text(&request->instance).s);
 
-    (void)rundir_source(dir, &r->event.log_read.source, &r->mem);
+    (void)rundir_read_source(dir, &r->event.log_read.source, &r->mem);
     log_search(dir, request, &r->event.log_read, &r->mem);
     return r;
 }

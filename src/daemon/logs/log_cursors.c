@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 /* A watch fires once, so a program that prints without pause causes one event for each batch. */
-#define WATCHED (IN_MODIFY | IN_CREATE | IN_MOVED_TO | IN_DELETE_SELF | IN_ONESHOT | IN_ONLYDIR)
+#define WATCH_MASK (IN_MODIFY | IN_CREATE | IN_MOVED_TO | IN_DELETE_SELF | IN_ONESHOT | IN_ONLYDIR)
 
 struct cursor {
     struct ulid instance; /* must be first: it is the sort key */
@@ -63,19 +63,19 @@ void log_cursors_free(struct log_cursors *c)
 
 /* ---- the saved position ---- */
 
-static int open_position(const struct log_cursors *c, const struct cursor *k, int flags)
+static int open_position(const struct log_cursors *c, const struct cursor *cur, int flags)
 {
     char path[RUNDIR_PATH_MAX];
 
-    if (!rundir_path(path, c->run, ulid_text(&k->instance).s, c->file))
+    if (!rundir_path(path, c->run, ulid_text(&cur->instance).s, c->file))
         return -1;
     return open(path, flags | O_CLOEXEC | O_NOFOLLOW, 0600);
 }
 
-static uint64_t load_position(const struct log_cursors *c, const struct cursor *k)
+static uint64_t load_position(const struct log_cursors *c, const struct cursor *cur)
 {
     uint64_t offset = 0;
-    int fd = open_position(c, k, O_RDONLY);
+    int fd = open_position(c, cur, O_RDONLY);
 
     if (fd < 0)
         return 0;
@@ -86,21 +86,21 @@ static uint64_t load_position(const struct log_cursors *c, const struct cursor *
 }
 
 /* Overwrites the file in place, which works on a full disk, and does not sync. A lost write only repeats lines. */
-static void save_position(const struct log_cursors *c, struct cursor *k, uint64_t offset)
+static void save_position(const struct log_cursors *c, struct cursor *cur, uint64_t offset)
 {
-    int fd = offset == k->saved ? -1 : open_position(c, k, O_WRONLY | O_CREAT);
+    int fd = offset == cur->saved ? -1 : open_position(c, cur, O_WRONLY | O_CREAT);
 
-    k->saved = offset;
+    cur->saved = offset;
     if (fd < 0)
         return;
     (void)!write(fd, &offset, sizeof(offset));
     close(fd);
 }
 
-static void skip_to(const struct log_cursors *c, struct cursor *k, uint64_t offset)
+static void skip_to(const struct log_cursors *c, struct cursor *cur, uint64_t offset)
 {
-    k->settling = k->sent = k->read = offset;
-    save_position(c, k, offset);
+    cur->settling = cur->sent = cur->read = offset;
+    save_position(c, cur, offset);
 }
 
 /* ---- changes ---- */
@@ -152,7 +152,7 @@ static void find_directories(struct log_cursors *c)
     size_t known = c->count, capacity = known;
     struct cursor found = {.watch = -1};
 
-    c->run_watch = inotify_add_watch(c->inotify_fd, c->run, WATCHED);
+    c->run_watch = inotify_add_watch(c->inotify_fd, c->run, WATCH_MASK);
     DIR *dir = opendir(c->run);
 
     if (!dir) {
@@ -172,48 +172,48 @@ static void find_directories(struct log_cursors *c)
         qsort(c->items, c->count, sizeof(found), compare_cursors);
 }
 
-static void position_cursor(const struct log_cursors *c, struct cursor *k,
+static void position_cursor(const struct log_cursors *c, struct cursor *cur,
                             const struct outlog_reader *r)
 {
     uint64_t since = outlog_reader_since(r, c->since_ms);
-    uint64_t saved = load_position(c, k);
+    uint64_t saved = load_position(c, cur);
 
-    k->saved = k->settling = k->sent = k->read = saved > since ? saved : since;
-    k->positioned = true;
+    cur->saved = cur->settling = cur->sent = cur->read = saved > since ? saved : since;
+    cur->positioned = true;
 }
 
-static void load_source(struct cursor *k, const char *dir)
+static void load_source(struct cursor *cur, const char *dir)
 {
     struct run_source source;
     struct arena mem = {0};
 
-    if (!rundir_source(dir, &source, &mem)) {
+    if (!rundir_read_source(dir, &source, &mem)) {
         arena_deinit(&mem);
         return;
     }
-    arena_deinit(&k->source_mem);
-    k->source_mem = mem;
-    k->source = source;
+    arena_deinit(&cur->source_mem);
+    cur->source_mem = mem;
+    cur->source = source;
 }
 
 /* Output is not shipped until its source is known, since its service may have opted out. */
-static void refresh_cursor(const struct log_cursors *c, struct cursor *k)
+static void refresh_cursor(const struct log_cursors *c, struct cursor *cur)
 {
     char dir[RUNDIR_PATH_MAX];
     struct outlog_reader r;
 
-    if (!rundir_path(dir, c->run, ulid_text(&k->instance).s, NULL))
+    if (!rundir_path(dir, c->run, ulid_text(&cur->instance).s, NULL))
         return;
-    k->watch = inotify_add_watch(c->inotify_fd, dir, WATCHED);
-    k->gone = k->watch < 0 && access(dir, F_OK) != 0 && errno == ENOENT;
-    load_source(k, dir);
-    if (!k->source.service.len || !outlog_reader_open(&r, dir))
+    cur->watch = inotify_add_watch(c->inotify_fd, dir, WATCH_MASK);
+    cur->gone = cur->watch < 0 && access(dir, F_OK) != 0 && errno == ENOENT;
+    load_source(cur, dir);
+    if (!cur->source.service.len || !outlog_reader_open(&r, dir))
         return;
-    if (!k->positioned)
-        position_cursor(c, k, &r);
-    k->end = r.end;
-    if (k->source.logs.local || k->sent > k->end) /* a power loss can shorten the output */
-        skip_to(c, k, k->end);
+    if (!cur->positioned)
+        position_cursor(c, cur, &r);
+    cur->end = r.end;
+    if (cur->source.logs.local || cur->sent > cur->end) /* a power loss can shorten the output */
+        skip_to(c, cur, cur->end);
     outlog_reader_close(&r);
 }
 
@@ -224,14 +224,14 @@ static void refresh_cursors(struct log_cursors *c)
     read_inotify_events(c);
     if (c->run_watch < 0)
         find_directories(c);
-    for (struct cursor *k = c->items; k < c->items + c->count; k++) {
-        k->read = k->sent;
-        if (k->watch < 0)
-            refresh_cursor(c, k);
-        if (k->gone && k->saved >= k->end)
-            arena_deinit(&k->source_mem);
+    for (struct cursor *cur = c->items; cur < c->items + c->count; cur++) {
+        cur->read = cur->sent;
+        if (cur->watch < 0)
+            refresh_cursor(c, cur);
+        if (cur->gone && cur->saved >= cur->end)
+            arena_deinit(&cur->source_mem);
         else
-            c->items[kept++] = *k;
+            c->items[kept++] = *cur;
     }
     c->count = kept;
 }
@@ -253,63 +253,65 @@ struct batch_builder {
     size_t bytes, max_bytes;
 };
 
-static void add_record(struct batch_builder *f, struct log_record r)
+static void add_record(struct batch_builder *builder, struct log_record r)
 {
-    struct log_batch *b = f->batch;
+    struct log_batch *b = builder->batch;
 
     r.text = arena_bytes(&b->mem, r.text);
-    buf_append(&f->records, &r, sizeof(r));
-    f->bytes += r.text.len;
+    buf_append(&builder->records, &r, sizeof(r));
+    builder->bytes += r.text.len;
     b->records++;
     b->gaps += r.gap != LOG_GAP_NONE;
-    b->full = b->records == LOG_BATCH_RECORDS || f->bytes >= f->max_bytes;
+    b->full = b->records == LOG_BATCH_RECORDS || builder->bytes >= builder->max_bytes;
 }
 
 /* 0, or -errno. */
-static int read_records(const struct log_cursors *c, struct cursor *k, struct batch_builder *f)
+static int read_records(const struct log_cursors *c, struct cursor *cur,
+                        struct batch_builder *builder)
 {
     char dir[RUNDIR_PATH_MAX];
     struct outlog_reader r;
     struct log_record record;
     int rc = 0;
 
-    if (k->gone) {
-        add_record(f, (struct log_record){.offset = k->sent,
-                                          .time_ms = clock_wall_us() / KITH_MS,
-                                          .stream = LOG_STREAM_KITH,
-                                          .gap = LOG_GAP_EXPIRED,
-                                          .gap_bytes = k->end - k->sent});
-        k->read = k->end;
+    if (cur->gone) {
+        add_record(builder, (struct log_record){.offset = cur->sent,
+                                                .time_ms = clock_wall_us() / KITH_MS,
+                                                .stream = LOG_STREAM_KITH,
+                                                .gap = LOG_GAP_EXPIRED,
+                                                .gap_bytes = cur->end - cur->sent});
+        cur->read = cur->end;
         return 0;
     }
-    if (!rundir_path(dir, c->run, ulid_text(&k->instance).s, NULL) || !outlog_reader_open(&r, dir))
+    if (!rundir_path(dir, c->run, ulid_text(&cur->instance).s, NULL) ||
+        !outlog_reader_open(&r, dir))
         return 0; /* the directory is being removed; the next scan detects that */
-    r.hold_ms = clock_wall_us() / KITH_MS;
-    outlog_reader_seek(&r, k->sent, UINT64_MAX);
-    while (!f->batch->full && (rc = outlog_reader_next(&r, &record)) > 0)
-        add_record(f, record);
-    k->read = r.next;
-    k->end = r.end;
+    r.now_ms = clock_wall_us() / KITH_MS;
+    outlog_reader_seek(&r, cur->sent, UINT64_MAX);
+    while (!builder->batch->full && (rc = outlog_reader_next(&r, &record)) > 0)
+        add_record(builder, record);
+    cur->read = r.next;
+    cur->end = r.end;
     outlog_reader_close(&r);
     return rc < 0 ? rc : 0;
 }
 
-static void add_group(struct batch_builder *f, const struct cursor *k)
+static void add_group(struct batch_builder *builder, const struct cursor *cur)
 {
-    struct log_batch *b = f->batch;
-    void *records = arena_alloc(&b->mem, f->records.len);
+    struct log_batch *b = builder->batch;
+    void *records = arena_alloc(&b->mem, builder->records.len);
 
     b->groups[b->count++] =
-        (struct log_group){.instance = k->instance,
-                           .source = k->source,
-                           .records = memcpy(records, f->records.data, f->records.len),
-                           .count = (uint32_t)(f->records.len / sizeof(struct log_record))};
-    buf_reset(&f->records);
+        (struct log_group){.instance = cur->instance,
+                           .source = cur->source,
+                           .records = memcpy(records, builder->records.data, builder->records.len),
+                           .count = (uint32_t)(builder->records.len / sizeof(struct log_record))};
+    buf_reset(&builder->records);
 }
 
 const char *log_cursors_read(struct log_cursors *c, struct log_batch *batch, size_t bytes)
 {
-    struct batch_builder f = {.batch = batch, .max_bytes = bytes};
+    struct batch_builder builder = {.batch = batch, .max_bytes = bytes};
     const char *why = NULL;
 
     refresh_cursors(c);
@@ -317,50 +319,50 @@ const char *log_cursors_read(struct log_cursors *c, struct log_batch *batch, siz
     *batch = (struct log_batch){0};
     batch->groups = arena_array(&batch->mem, c->count + 1, sizeof(*batch->groups));
     for (size_t i = 0; i < c->count && !batch->full; i++) {
-        struct cursor *k = &c->items[(c->next_index + i) % c->count];
-        int rc = k->sent < k->end ? read_records(c, k, &f) : 0;
+        struct cursor *cur = &c->items[(c->next_index + i) % c->count];
+        int rc = cur->sent < cur->end ? read_records(c, cur, &builder) : 0;
 
         if (rc < 0)
             why = arena_printf(&batch->mem, "cannot read the output of %s: %s",
-                               ulid_text(&k->instance).s, strerror(-rc));
-        if (f.records.len)
-            add_group(&f, k);
+                               ulid_text(&cur->instance).s, strerror(-rc));
+        if (builder.records.len)
+            add_group(&builder, cur);
     }
-    buf_deinit(&f.records);
+    buf_deinit(&builder.records);
     return why;
 }
 
-void log_cursors_sent(struct log_cursors *c)
+void log_cursors_mark_sent(struct log_cursors *c)
 {
     size_t first = c->next_index;
 
     for (size_t i = 0; i < c->count; i++) {
-        struct cursor *k = &c->items[(first + i) % c->count];
+        struct cursor *cur = &c->items[(first + i) % c->count];
 
-        if (k->read > k->sent)
+        if (cur->read > cur->sent)
             c->next_index = (first + i + 1) % c->count;
-        k->sent = k->read;
+        cur->sent = cur->read;
     }
 }
 
 void log_cursors_settle(struct log_cursors *c)
 {
-    for (struct cursor *k = c->items; k < c->items + c->count; k++) {
-        save_position(c, k, k->settling);
-        k->settling = k->sent;
+    for (struct cursor *cur = c->items; cur < c->items + c->count; cur++) {
+        save_position(c, cur, cur->settling);
+        cur->settling = cur->sent;
     }
 }
 
 void log_cursors_save(struct log_cursors *c)
 {
-    for (struct cursor *k = c->items; k < c->items + c->count; k++) {
-        save_position(c, k, k->sent);
-        k->settling = k->sent;
+    for (struct cursor *cur = c->items; cur < c->items + c->count; cur++) {
+        save_position(c, cur, cur->sent);
+        cur->settling = cur->sent;
     }
 }
 
 void log_cursors_rewind(struct log_cursors *c)
 {
-    for (struct cursor *k = c->items; k < c->items + c->count; k++)
-        k->settling = k->sent = k->read = k->saved;
+    for (struct cursor *cur = c->items; cur < c->items + c->count; cur++)
+        cur->settling = cur->sent = cur->read = cur->saved;
 }

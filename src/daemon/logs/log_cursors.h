@@ -45,7 +45,7 @@ int log_cursors_fd(const struct log_cursors *c);
 const char *log_cursors_read(struct log_cursors *c, struct log_batch *batch, size_t bytes);
 
 /* Marks the last batch as sent. Without this call, the next batch has the same records. */
-void log_cursors_sent(struct log_cursors *c);
+void log_cursors_mark_sent(struct log_cursors *c);
 /* Advances the positions by one stage: settling to saved, and sent to settling. */
 void log_cursors_settle(struct log_cursors *c);
 /* Saves the sent positions immediately. */

@@ -32,7 +32,7 @@ static struct line line_of(const struct log_group *g, const struct log_record *r
 
     if (r->gap) {
         buf_reset(scratch);
-        view_log_gap(scratch, r);
+        view_log_describe_gap(scratch, r);
         l.text = buf_bytes(scratch);
         return l;
     }
@@ -63,7 +63,7 @@ void log_messages_deinit(struct log_messages *m)
 /* ---- syslog ---- */
 
 /* A field of the header is printable ASCII without spaces. */
-static void syslog_word(struct buf *out, struct bytes word, size_t max)
+static void put_syslog_word(struct buf *out, struct bytes word, size_t max)
 {
     for (size_t i = 0; i < word.len && i < max; i++)
         buf_byte(out, word.data[i] > ' ' && word.data[i] <= '~' ? word.data[i] : '_');
@@ -71,7 +71,7 @@ static void syslog_word(struct buf *out, struct bytes word, size_t max)
         buf_byte(out, '-');
 }
 
-static void syslog_parameter(struct buf *out, const char *name, struct bytes value)
+static void put_syslog_param(struct buf *out, const char *name, struct bytes value)
 {
     if (!value.len)
         return;
@@ -84,7 +84,7 @@ static void syslog_parameter(struct buf *out, const char *name, struct bytes val
     buf_byte(out, '"');
 }
 
-static void local_header(struct buf *out, const struct line *l)
+static void put_local_header(struct buf *out, const struct line *l)
 {
     time_t seconds = (time_t)(l->record->time_ms / 1000);
     char stamp[sizeof("Jan  2 15:04:05")] = "";
@@ -93,42 +93,42 @@ static void local_header(struct buf *out, const struct line *l)
     if (localtime_r(&seconds, &local))
         (void)strftime(stamp, sizeof(stamp), "%b %e %T", &local);
     buf_printf(out, "%s ", stamp);
-    syslog_word(out, l->group->source.service, SYSLOG_APP_MAX);
+    put_syslog_word(out, l->group->source.service, SYSLOG_APP_MAX);
     buf_str(out, ": ");
 }
 
-static void network_header(struct buf *out, const struct line *l)
+static void put_network_header(struct buf *out, const struct line *l)
 {
     buf_printf(out, "1 %s ", rfc3339_text(l->record->time_ms).s);
-    syslog_word(out, l->config->host, SYSLOG_HOST_MAX);
+    put_syslog_word(out, l->config->host, SYSLOG_HOST_MAX);
     buf_byte(out, ' ');
-    syslog_word(out, l->group->source.service, SYSLOG_APP_MAX);
+    put_syslog_word(out, l->group->source.service, SYSLOG_APP_MAX);
     buf_printf(out, " %s %s ", ulid_text(&l->group->instance).s,
                log_stream_name(l->record->stream));
 }
 
 /* Writes the header and the structured data, without the closing bracket. */
-static void syslog_header(struct buf *out, enum log_framing framing, const struct line *l)
+static void put_syslog_header(struct buf *out, enum log_framing framing, const struct line *l)
 {
     buf_printf(out, "<%d>", LOG_DAEMON | priority_of(l));
     if (framing == LOG_FRAMING_LOCAL)
-        local_header(out, l);
+        put_local_header(out, l);
     else
-        network_header(out, l);
+        put_network_header(out, l);
     buf_str(out, "[" SYSLOG_SD_ID);
-    syslog_parameter(out, "stack", l->group->source.stack);
-    syslog_parameter(out, "service", l->group->source.service);
-    syslog_parameter(out, "slot", l->group->source.slot);
-    syslog_parameter(out, "instance", bytes_str(ulid_text(&l->group->instance).s));
-    syslog_parameter(out, "host", l->config->host);
+    put_syslog_param(out, "stack", l->group->source.stack);
+    put_syslog_param(out, "service", l->group->source.service);
+    put_syslog_param(out, "slot", l->group->source.slot);
+    put_syslog_param(out, "instance", bytes_str(ulid_text(&l->group->instance).s));
+    put_syslog_param(out, "host", l->config->host);
 }
 
-static void syslog_messages(struct log_messages *out, enum log_framing framing,
-                            const struct line *l)
+static void put_syslog_messages(struct log_messages *out, enum log_framing framing,
+                                const struct line *l)
 {
     struct buf header = {0}, escaped = {0};
 
-    syslog_header(&header, framing, l);
+    put_syslog_header(&header, framing, l);
     safe_lines(&escaped, l->text);
     size_t max_len = LOG_SYSLOG_BYTES - header.len - strlen(SYSLOG_PART_END "\n");
 
@@ -156,7 +156,7 @@ static void syslog_messages(struct log_messages *out, enum log_framing framing,
 /* ---- journald ---- */
 
 /* Uses the binary form, so that a value cannot inject another field. */
-static void journal_field(struct buf *out, const char *name, struct bytes value)
+static void put_journal_field(struct buf *out, const char *name, struct bytes value)
 {
     buf_printf(out, "%s\n", name);
     for (unsigned shift = 0; shift < 64; shift += 8)
@@ -165,17 +165,17 @@ static void journal_field(struct buf *out, const char *name, struct bytes value)
     buf_byte(out, '\n');
 }
 
-static void journal_message(struct log_messages *out, const struct line *l)
+static void put_journal_message(struct log_messages *out, const struct line *l)
 {
     const struct run_source *source = &l->group->source;
 
-    journal_field(&out->data, "MESSAGE", l->text);
-    journal_field(&out->data, "SYSLOG_IDENTIFIER", source->service);
-    journal_field(&out->data, "KITH_SERVICE", source->service);
+    put_journal_field(&out->data, "MESSAGE", l->text);
+    put_journal_field(&out->data, "SYSLOG_IDENTIFIER", source->service);
+    put_journal_field(&out->data, "KITH_SERVICE", source->service);
     if (source->stack.len)
-        journal_field(&out->data, "KITH_STACK", source->stack);
-    journal_field(&out->data, "KITH_SLOT", source->slot);
-    journal_field(&out->data, "KITH_HOST", l->config->host);
+        put_journal_field(&out->data, "KITH_STACK", source->stack);
+    put_journal_field(&out->data, "KITH_SLOT", source->slot);
+    put_journal_field(&out->data, "KITH_HOST", l->config->host);
     buf_printf(&out->data, "PRIORITY=%d\nKITH_INSTANCE=%s\nKITH_STREAM=%s\nKITH_TIME=%s\n%s",
                priority_of(l), ulid_text(&l->group->instance).s, log_stream_name(l->record->stream),
                rfc3339_text(l->record->time_ms).s, l->partial ? "KITH_PARTIAL=true\n" : "");
@@ -192,9 +192,9 @@ void log_encode_messages(struct log_messages *out, enum log_framing framing,
             struct line l = line_of(g, &g->records[i], config, &scratch);
 
             if (framing == LOG_FRAMING_JOURNAL)
-                journal_message(out, &l);
+                put_journal_message(out, &l);
             else
-                syslog_messages(out, framing, &l);
+                put_syslog_messages(out, framing, &l);
         }
     }
     buf_deinit(&scratch);
@@ -214,7 +214,7 @@ enum { BODY_STRING = 1 };
 
 #define SEVERITY_WARN 13
 
-static void otlp_record(struct buf *out, const struct line *l, int64_t wall_ms)
+static void put_otlp_record(struct buf *out, const struct line *l, int64_t wall_ms)
 {
     const struct log_record *r = l->record;
     size_t record = protobuf_begin(out, OTLP_ITEM);
@@ -235,8 +235,8 @@ static void otlp_record(struct buf *out, const struct line *l, int64_t wall_ms)
     protobuf_end(out, record);
 }
 
-static void otlp_resource(struct buf *out, const struct log_group *g,
-                          const struct effect_telemetry *config)
+static void put_otlp_resource(struct buf *out, const struct log_group *g,
+                              const struct effect_telemetry *config)
 {
     const uint32_t field = OTLP_RESOURCE_ATTRIBUTES;
 
@@ -256,12 +256,12 @@ void log_encode_otlp(struct buf *out, const struct log_batch *batch,
     for (const struct log_group *g = batch->groups; g < batch->groups + batch->count; g++) {
         struct otlp_group group = otlp_group_begin(out);
 
-        otlp_resource(out, g, config);
-        otlp_group_items(out, &group, config);
+        put_otlp_resource(out, g, config);
+        otlp_begin_items(out, &group, config);
         for (uint32_t i = 0; i < g->count; i++) {
             struct line l = line_of(g, &g->records[i], config, &scratch);
 
-            otlp_record(out, &l, wall_ms);
+            put_otlp_record(out, &l, wall_ms);
         }
         otlp_group_end(out, &group);
     }

@@ -28,7 +28,7 @@ struct stored_logs log_inventory_list(const char *run, struct arena *mem)
             log->dir = arena_printf(mem, "%s/%s", run, names[i]->d_name);
             /* An instance counts as running while its `intent` file exists. */
             log->running = access(intent, F_OK) == 0;
-            (void)rundir_source(log->dir, &log->source, mem);
+            (void)rundir_read_source(log->dir, &log->source, mem);
             all.count++;
         }
         free(names[i]);

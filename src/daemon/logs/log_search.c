@@ -21,7 +21,7 @@ struct search {
     struct event_log_read *response;
     struct arena *mem;
     uint64_t low, high; /* the offsets of the requested period */
-    kith_time until_us;
+    kith_time deadline_us;
     struct buf records; /* struct log_record; in reverse when searching backwards */
     size_t lines, bytes, page_bytes;
 };
@@ -85,7 +85,7 @@ static void read_bytes(struct search *s)
     if (s->request->timestamps) {
         read_stamped(s, start_offset(s), &out);
     } else {
-        s->response->offset = outlog_reader_bytes(&s->reader, start_offset(s), &out);
+        s->response->offset = outlog_reader_read(&s->reader, start_offset(s), &out);
         s->response->next = s->response->offset + out.len;
     }
     s->response->data = arena_bytes(s->mem, buf_bytes(&out));
@@ -173,8 +173,8 @@ static void search_forwards(struct search *s)
     while (!s->response->page.more && next_record(s, &r)) {
         if (is_selected(s, &r))
             keep_record(s, r);
-        s->response->page.more =
-            s->reader.next < s->reader.stop && (!has_capacity(s) || clock_now_us() > s->until_us);
+        s->response->page.more = s->reader.next < s->reader.stop &&
+                                 (!has_capacity(s) || clock_now_us() > s->deadline_us);
     }
     s->response->next = s->reader.next;
 }
@@ -185,7 +185,7 @@ static struct buf read_window(struct search *s, uint64_t before, struct arena *m
     struct buf window = {0};
     struct log_record r;
     bool mid_record;
-    uint64_t start = outlog_reader_back(&s->reader, before, WINDOW_BYTES, &mid_record);
+    uint64_t start = outlog_reader_window_start(&s->reader, before, WINDOW_BYTES, &mid_record);
 
     outlog_reader_seek(&s->reader, start > s->low ? start : s->low, before);
     for (mid_record = mid_record && start > s->low; next_record(s, &r); mid_record = false) {
@@ -215,7 +215,7 @@ static void search_backwards(struct search *s)
             if (is_selected(s, &records[i]))
                 keep_record(s, records[i]);
             before = records[i].offset;
-            in_time = clock_now_us() <= s->until_us;
+            in_time = clock_now_us() <= s->deadline_us;
         }
         buf_deinit(&window);
         arena_deinit(&mem);
@@ -228,7 +228,7 @@ static void search_backwards(struct search *s)
 static void read_page(struct search *s)
 {
     if (s->query->whole)
-        s->reader.hold_ms = clock_wall_us() / KITH_MS;
+        s->reader.now_ms = clock_wall_us() / KITH_MS;
     if (s->query->last)
         search_backwards(s);
     else
@@ -253,7 +253,7 @@ void log_search(const char *dir, const struct effect_read_log *request, struct e
     struct search s = {.request = request, .query = q, .response = ret, .mem = mem};
     const char *why;
 
-    if (q->grep.len && (s.pattern = regex_for_lines(q->grep, mem, &why)) == NULL) {
+    if (q->grep.len && (s.pattern = regex_compile_for_lines(q->grep, mem, &why)) == NULL) {
         ret->why = bytes_str(arena_printf(mem, "grep: not a regular expression: %s", why));
         ret->bad_query = true;
         return;
@@ -262,7 +262,7 @@ void log_search(const char *dir, const struct effect_read_log *request, struct e
         ret->why = bytes_str("this host has no output of that instance");
         return;
     }
-    s.until_us = clock_now_us() + LOG_SEARCH_US;
+    s.deadline_us = clock_now_us() + LOG_SEARCH_US;
     s.page_bytes =
         q->page_bytes && q->page_bytes < OUTLOG_READ_MAX ? q->page_bytes : OUTLOG_READ_MAX;
     s.low = request->since_ms ? outlog_reader_since(&s.reader, request->since_ms) : 0;

@@ -38,7 +38,7 @@ static bool read_batch(struct shipper *s)
     const char *why = log_cursors_read(s->cursors, &s->batch, s->batch_bytes);
 
     if (why)
-        telemetry_failed(s->task, why);
+        telemetry_on_failure(s->task, why);
     return s->batch.records > 0;
 }
 
@@ -80,10 +80,10 @@ static kith_time post_batch(struct shipper *s, struct otlp_sender *sender)
         return 0;
     }
     if (o.verdict == OTLP_REJECTED)
-        telemetry_dropped(s->task, s->batch.records, /* why= */ NULL);
+        telemetry_on_dropped(s->task, s->batch.records, /* why= */ NULL);
     else if (s->batch.gaps)
-        telemetry_dropped(s->task, s->batch.gaps, LOST_OUTPUT);
-    log_cursors_sent(s->cursors);
+        telemetry_on_dropped(s->task, s->batch.gaps, LOST_OUTPUT);
+    log_cursors_mark_sent(s->cursors);
     log_cursors_save(s->cursors);
     return 0;
 }
@@ -122,9 +122,9 @@ static bool is_settled(const struct socket_shipper *s)
 static void advance_stages(struct socket_shipper *s)
 {
     if (s->settling.records)
-        telemetry_sent(s->base.task, s->settling.records);
+        telemetry_on_sent(s->base.task, s->settling.records);
     if (s->settling.gaps)
-        telemetry_dropped(s->base.task, s->settling.gaps, LOST_OUTPUT);
+        telemetry_on_dropped(s->base.task, s->settling.gaps, LOST_OUTPUT);
     log_cursors_settle(s->base.cursors);
     s->settling = s->sent;
     s->sent = (struct tally){0};
@@ -142,7 +142,7 @@ static bool send_batch(struct socket_shipper *s)
     log_messages_deinit(&messages);
     if (!sent)
         return false;
-    log_cursors_sent(s->base.cursors);
+    log_cursors_mark_sent(s->base.cursors);
     s->sent.records += batch->records;
     s->sent.gaps += batch->gaps;
     return true;
@@ -151,7 +151,7 @@ static bool send_batch(struct socket_shipper *s)
 /* Returns false if the connection has failed. */
 static bool ship_to_socket(struct socket_shipper *s)
 {
-    if (!is_settled(s) && !log_socket_intact(&s->socket))
+    if (!is_settled(s) && !log_socket_check(&s->socket))
         return false;
     if (clock_now_us() >= s->settle_us)
         advance_stages(s);
@@ -165,7 +165,7 @@ void log_shipper_run_socket(struct telemetry_task *task)
     log_socket_init(&s.socket, task);
     while (await_output(&s.base, is_settled(&s))) {
         if (is_settled(&s))
-            log_socket_refresh(&s.socket);
+            log_socket_check_idle(&s.socket);
         if (ship_to_socket(&s))
             continue;
         log_cursors_rewind(s.base.cursors);
@@ -173,7 +173,7 @@ void log_shipper_run_socket(struct telemetry_task *task)
         (void)telemetry_sleep(task, LOG_SHIPPER_RETRY);
     }
     /* Otherwise each restart and each change of the settings would repeat lines. */
-    if (!is_settled(&s) && log_socket_intact(&s.socket))
+    if (!is_settled(&s) && log_socket_check(&s.socket))
         log_cursors_save(s.base.cursors);
     log_socket_close(&s.socket);
     shipper_deinit(&s.base);

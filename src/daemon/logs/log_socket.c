@@ -23,7 +23,7 @@ void log_socket_init(struct log_socket *s, struct telemetry_task *task)
                              .fd = -1};
     if (task->sink == TELEMETRY_SINK_JOURNALD)
         return;
-    if (!telemetry_rules_syslog(&s->address, task->config->settings.syslog))
+    if (!telemetry_rules_parse_syslog(&s->address, task->config->settings.syslog))
         /* An address format of a later release; connecting will fail. */
         s->address = (struct syslog_address){0};
     s->framing = s->address.transport == SYSLOG_TCP   ? LOG_FRAMING_TCP
@@ -44,7 +44,7 @@ static void report_failure(const struct log_socket *s, const char *cause)
 
     hostport_print(&why, s->address.host, s->address.port);
     buf_printf(&why, ": %s", cause);
-    telemetry_failed(s->task, buf_cstr(&why));
+    telemetry_on_failure(s->task, buf_cstr(&why));
     buf_deinit(&why);
 }
 
@@ -78,7 +78,7 @@ static int connect_to(struct log_socket *s, const void *address, socklen_t len, 
     int error = s->fd < 0 || connect(s->fd, to, len) < 0 ? errno : 0;
 
     if (error == EINPROGRESS && (error = await_writable(s)) == 0)
-        error = tcp_result(s->fd);
+        error = tcp_connect_result(s->fd);
     if (error)
         log_socket_close(s);
     return error;
@@ -119,7 +119,7 @@ static const char *connection_error(const struct log_socket *s)
     /* A local datagram socket reports its peer's exit only to a send. */
     if (poll(&p, 1, 0) <= 0)
         return NULL;
-    int error = tcp_result(s->fd);
+    int error = tcp_connect_result(s->fd);
 
     if (error)
         return strerror(error);
@@ -128,14 +128,14 @@ static const char *connection_error(const struct log_socket *s)
                : "the receiver closed the connection";
 }
 
-bool log_socket_intact(struct log_socket *s)
+bool log_socket_check(struct log_socket *s)
 {
     const char *error = s->fd < 0 ? NULL : connection_error(s);
 
     return s->fd >= 0 && (!error || fail_and_close(s, error));
 }
 
-void log_socket_refresh(struct log_socket *s)
+void log_socket_check_idle(struct log_socket *s)
 {
     if (s->fd >= 0 && connection_error(s))
         log_socket_close(s);
@@ -167,7 +167,7 @@ static bool await_acknowledgement(struct log_socket *s)
     kith_time began_us = clock_now_us();
     int unacknowledged;
 
-    while (log_socket_intact(s)) {
+    while (log_socket_check(s)) {
         kith_time waited_us = clock_now_us() - began_us;
 
         if (ioctl(s->fd, SIOCOUTQ, &unacknowledged) < 0 || unacknowledged == 0)

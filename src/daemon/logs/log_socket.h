@@ -31,8 +31,8 @@ void log_socket_close(struct log_socket *s);
 bool log_socket_send(struct log_socket *s, const struct log_messages *messages);
 
 /* Returns false, and closes the socket, if the connection was lost. */
-bool log_socket_intact(struct log_socket *s);
+bool log_socket_check(struct log_socket *s);
 /* The same check for an idle connection. Reports no failure, since load balancers close idle connections. */
-void log_socket_refresh(struct log_socket *s);
+void log_socket_check_idle(struct log_socket *s);
 
 #endif

@@ -5,63 +5,64 @@
 
 #include <string.h>
 
-void ingress_certs_init(struct ingress_certs *p, const struct haproxy_listeners *entry,
+void ingress_certs_init(struct ingress_certs *c, const struct haproxy_listeners *listeners,
                         int (*check)(const char *path, struct buf *why))
 {
-    *p = (struct ingress_certs){.check = check,
-                                .path = entry->addresses_n ? NULL : entry->certificates};
-    for (uint32_t i = 0; i < entry->addresses_n; i++)
-        if (haproxy_ingress_is_https(entry->addresses[i]))
-            p->path = entry->certificates;
+    *c = (struct ingress_certs){.check = check,
+                                .path = listeners->addresses_n ? NULL : listeners->certificates};
+    for (uint32_t i = 0; i < listeners->addresses_n; i++)
+        if (haproxy_ingress_is_https(listeners->addresses[i]))
+            c->path = listeners->certificates;
 }
 
-void ingress_certs_deinit(struct ingress_certs *p)
+void ingress_certs_deinit(struct ingress_certs *c)
 {
-    buf_deinit(&p->error);
+    buf_deinit(&c->error);
 }
 
-static void set_error(struct ingress_certs *p, const char *text)
+static void set_error(struct ingress_certs *c, const char *text)
 {
-    if (strcmp(buf_cstr(&p->error), text) == 0)
+    if (strcmp(buf_cstr(&c->error), text) == 0)
         return;
     if (*text != '\0')
         log_line(LOG_ERROR_, "mesh: HTTPS of --ingress is disabled: %s", text);
     else
         log_line(LOG_INFO_, "mesh: the certificates of --ingress-cert are valid again");
-    buf_reset(&p->error);
-    buf_str(&p->error, text);
+    buf_reset(&c->error);
+    buf_str(&c->error, text);
 }
 
-bool ingress_certs_usable(const struct ingress_certs *p)
+bool ingress_certs_are_usable(const struct ingress_certs *c)
 {
-    return p->error.len == 0;
+    return c->error.len == 0;
 }
 
-bool ingress_certs_poll(struct ingress_certs *p)
+bool ingress_certs_poll(struct ingress_certs *c)
 {
     struct buf error = {0};
-    if (p->path == NULL)
+    if (c->path == NULL)
         return false;
     /* First, since the files may change during the check. */
-    uint64_t now = proxy_files_fingerprint(p->path);
-    bool changed = !p->polled || now != p->fingerprint, was_usable = ingress_certs_usable(p);
-    p->polled = true;
-    p->fingerprint = now;
-    p->refused = p->refused && !changed;
-    if ((!changed && was_usable) || p->refused)
+    uint64_t current = proxy_files_fingerprint(c->path);
+    bool changed = !c->polled || current != c->fingerprint,
+         was_usable = ingress_certs_are_usable(c);
+    c->polled = true;
+    c->fingerprint = current;
+    c->refused = c->refused && !changed;
+    if ((!changed && was_usable) || c->refused)
         return changed;
-    if (p->check(p->path, &error) == 0)
+    if (c->check(c->path, &error) == 0)
         buf_reset(&error);
-    set_error(p, buf_cstr(&error));
+    set_error(c, buf_cstr(&error));
     buf_deinit(&error);
-    return changed || was_usable != ingress_certs_usable(p);
+    return changed || was_usable != ingress_certs_are_usable(c);
 }
 
-bool ingress_certs_blame(struct ingress_certs *p, const char *problem)
+bool ingress_certs_blame(struct ingress_certs *c, const char *problem)
 {
-    if (p->path == NULL || strstr(problem, p->path) == NULL)
+    if (c->path == NULL || strstr(problem, c->path) == NULL)
         return false;
-    p->refused = true;
-    set_error(p, problem);
+    c->refused = true;
+    set_error(c, problem);
     return true;
 }

@@ -16,16 +16,16 @@ struct ingress_certs {
 };
 
 /* Borrows the strings of `listeners`. check() returns 0, or 1 with the reason in *why. */
-void ingress_certs_init(struct ingress_certs *p, const struct haproxy_listeners *entry,
+void ingress_certs_init(struct ingress_certs *c, const struct haproxy_listeners *listeners,
                         int (*check)(const char *path, struct buf *why));
-void ingress_certs_deinit(struct ingress_certs *p);
+void ingress_certs_deinit(struct ingress_certs *c);
 
 /* Returns true if the files, or whether they are usable, changed since the last poll. */
-bool ingress_certs_poll(struct ingress_certs *p);
-bool ingress_certs_usable(const struct ingress_certs *p);
+bool ingress_certs_poll(struct ingress_certs *c);
+bool ingress_certs_are_usable(const struct ingress_certs *c);
 
 /* Returns true if HAProxy's error message `problem` names these certificates. They then count as unusable until the
  * files change. */
-bool ingress_certs_blame(struct ingress_certs *p, const char *problem);
+bool ingress_certs_blame(struct ingress_certs *c, const char *problem);
 
 #endif

@@ -13,7 +13,7 @@ void ingress_ports_deinit(struct ingress_ports *p)
 {
     arena_deinit(&p->mem);
     buf_deinit(&p->problem);
-    buf_deinit(&p->held);
+    buf_deinit(&p->active_binds);
 }
 
 static void add_address(struct ingress_ports *p, const char *scheme, struct bytes host,
@@ -45,23 +45,23 @@ static void list_wanted(struct ingress_ports *p, const struct haproxy_listeners 
         add_host(p, bytes_str("::"), e);
 }
 
-bool ingress_ports_want(struct ingress_ports *p, const struct haproxy_listeners *flags,
-                        const struct effect_ingress *e)
+bool ingress_ports_set_wanted(struct ingress_ports *p, const struct haproxy_listeners *flags,
+                              const struct effect_ingress *e)
 {
-    struct ingress_ports now = {0};
+    struct ingress_ports updated = {0};
     if (e->listens)
-        list_wanted(&now, flags, e);
-    bool same = now.wanted_n == p->wanted_n;
-    for (uint32_t i = 0; same && i < now.wanted_n; i++)
-        same = strcmp(now.wanted[i], p->wanted[i]) == 0;
+        list_wanted(&updated, flags, e);
+    bool same = updated.wanted_n == p->wanted_n;
+    for (uint32_t i = 0; same && i < updated.wanted_n; i++)
+        same = strcmp(updated.wanted[i], p->wanted[i]) == 0;
     if (same) {
-        arena_deinit(&now.mem);
+        arena_deinit(&updated.mem);
         return false;
     }
-    now.held = p->held;
-    p->held = (struct buf){0};
+    updated.active_binds = p->active_binds;
+    p->active_binds = (struct buf){0};
     ingress_ports_deinit(p);
-    *p = now;
+    *p = updated;
     return true;
 }
 
@@ -95,7 +95,7 @@ static void describe_bind_error(struct buf *out, const char *address, int error)
         buf_str(out, strerror(error));
 }
 
-bool ingress_ports_try(struct ingress_ports *p, bool runs, bool https)
+bool ingress_ports_probe(struct ingress_ports *p, bool running, bool https)
 {
     struct buf problem = {0};
     uint32_t n = 0;
@@ -104,7 +104,7 @@ bool ingress_ports_try(struct ingress_ports *p, bool runs, bool https)
         if (!https && haproxy_ingress_is_https(p->wanted[i]))
             continue;
         const char *address = haproxy_ingress_socket(p->wanted[i]);
-        int error = runs && haproxy_ingress_has(buf_bytes(&p->held), address)
+        int error = running && haproxy_ingress_has_bind(buf_bytes(&p->active_binds), address)
                         ? 0
                         : try_bind(address, p->v6only);
         bool no_ipv6 =
@@ -113,11 +113,11 @@ bool ingress_ports_try(struct ingress_ports *p, bool runs, bool https)
             describe_bind_error(&problem, address, error);
         if (error != 0)
             continue;
-        changed = changed || p->open[n] != p->wanted[i];
-        p->open[n++] = p->wanted[i];
+        changed = changed || p->usable[n] != p->wanted[i];
+        p->usable[n++] = p->wanted[i];
     }
-    changed = changed || n != p->open_n;
-    p->open_n = n;
+    changed = changed || n != p->usable_n;
+    p->usable_n = n;
     if (problem.len > 0 && !bytes_equal(buf_bytes(&problem), buf_bytes(&p->problem)))
         log_line(LOG_ERROR_, "ingress: %s", buf_cstr(&problem));
     buf_deinit(&p->problem);

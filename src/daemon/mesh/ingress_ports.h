@@ -13,22 +13,22 @@ struct ingress_ports { /* valid when zeroed: no listeners */
     const char *wanted[INGRESS_PORTS_MAX];
     uint32_t wanted_n;
     struct arena mem; /* of `wanted` */
-    const char *open[INGRESS_PORTS_MAX];
-    uint32_t open_n;
+    const char *usable[INGRESS_PORTS_MAX];
+    uint32_t usable_n;
     bool v6only;
-    struct buf problem; /* the bind error of the first omitted address */
-    struct buf held;    /* the `bind` lines of the running HAProxy */
+    struct buf problem;      /* the bind error of the first omitted address */
+    struct buf active_binds; /* the `bind` lines of the running HAProxy */
 };
 
 void ingress_ports_deinit(struct ingress_ports *p);
 
 /* Sets the wanted addresses. Returns true if they changed; ingress_ports_probe() must then be called. */
-bool ingress_ports_want(struct ingress_ports *p, const struct haproxy_listeners *flags,
-                        const struct effect_ingress *e);
+bool ingress_ports_set_wanted(struct ingress_ports *p, const struct haproxy_listeners *flags,
+                              const struct effect_ingress *e);
 
 /* Test-binds the wanted addresses, and fills `usable` and `problem`. If `running`, HAProxy already listens on the
  * addresses in `active_binds`, so they are not tested. HTTPS addresses are skipped unless `https` is set. Returns
  * true if `usable` changed. */
-bool ingress_ports_try(struct ingress_ports *p, bool runs, bool https);
+bool ingress_ports_probe(struct ingress_ports *p, bool running, bool https);
 
 #endif

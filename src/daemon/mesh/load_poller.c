@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#define SLOW_US             KITH_SEC
+#define IDLE_POLL_US        KITH_SEC
 #define PREVIOUS_WORKERS_US (3 * KITH_SEC)
 #define WORKERS_MAX         200u /* as mworker-max-reloads allows */
 #define POLL_TIME_RATIO     50   /* polling takes at most 1/50 of the time */
@@ -60,10 +60,11 @@ static bool sample_service(struct mesh_service *s, struct proxy *p, uint32_t now
     haproxy_stat_query(&commands, s, "");
     if (proxy_query(p, buf_bytes(&commands), &response) == 0) {
         for (struct bytes table = buf_bytes(&response); haproxy_stat_next(&row, s, &table);) {
-            concurrency_count(&sample, row.open + row.server->old_workers_open, s->per_instance);
+            concurrency_count_open(&sample, row.open + row.server->old_workers_open,
+                                   s->per_instance);
             sample.endpoints += row.server->wanted;
         }
-        concurrency_add(s->concurrency, &sample);
+        concurrency_add_sample(s->concurrency, &sample);
     }
     buf_deinit(&commands);
     buf_deinit(&response);
@@ -78,28 +79,30 @@ static kith_time next_poll_us(kith_time began_us, kith_time every_us, kith_time 
     return began_us + (affordable_us > every_us ? affordable_us : every_us);
 }
 
-void load_poller_turn(struct load_poller *o, struct mesh *m, struct proxy *p, kith_time now_us)
+void load_poller_sample(struct load_poller *poller, struct mesh *m, struct proxy *p,
+                        kith_time now_us)
 {
     struct mesh_service *s;
     bool busy = false;
 
-    if (now_us < o->next_us)
+    if (now_us < poller->next_us)
         return;
-    o->any = false;
+    poller->has_services = false;
     TREE_FOREACH (s, mesh_services, &m->services)
-        o->any = o->any || s->per_instance;
-    if (o->any && now_us >= o->previous_workers_us) {
+        poller->has_services = poller->has_services || s->per_instance;
+    if (poller->has_services && now_us >= poller->previous_workers_us) {
         count_in_previous_workers(m, p);
-        o->previous_workers_us = next_poll_us(now_us, PREVIOUS_WORKERS_US, 30 * KITH_SEC);
+        poller->previous_workers_us = next_poll_us(now_us, PREVIOUS_WORKERS_US, 30 * KITH_SEC);
         now_us = clock_now_us();
     }
     TREE_FOREACH (s, mesh_services, &m->services)
         if (s->per_instance && sample_service(s, p, (uint32_t)(now_us / KITH_MS)))
             busy = true;
-    o->next_us = next_poll_us(now_us, busy ? CONCURRENCY_EVERY_MS * KITH_MS : SLOW_US, SLOW_US);
+    poller->next_us =
+        next_poll_us(now_us, busy ? CONCURRENCY_EVERY_MS * KITH_MS : IDLE_POLL_US, IDLE_POLL_US);
 }
 
-kith_time load_poller_deadline(const struct load_poller *o)
+kith_time load_poller_deadline(const struct load_poller *poller)
 {
-    return o->any ? o->next_us : KITH_NEVER;
+    return poller->has_services ? poller->next_us : KITH_NEVER;
 }

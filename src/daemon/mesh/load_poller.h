@@ -11,12 +11,13 @@
 
 struct load_poller { /* valid when zeroed */
     kith_time next_us, previous_workers_us;
-    bool any; /* at least one service is scaled by requests */
+    bool has_services; /* at least one service is scaled by requests */
 };
 
 /* Takes the samples that are due. HAProxy must be up. */
-void load_poller_turn(struct load_poller *o, struct mesh *m, struct proxy *p, kith_time now_us);
+void load_poller_sample(struct load_poller *poller, struct mesh *m, struct proxy *p,
+                        kith_time now_us);
 /* Returns KITH_NEVER if one call per second is enough. */
-kith_time load_poller_deadline(const struct load_poller *o);
+kith_time load_poller_deadline(const struct load_poller *poller);
 
 #endif

@@ -28,7 +28,7 @@
 
 #define SECOND_US (1 * KITH_SEC)
 /* How long an inherited HAProxy may keep serving services that this daemon does not know yet. */
-#define HOLD_US              (6 * KITH_SEC)
+#define KEEP_INHERITED_US    (6 * KITH_SEC)
 #define INHERITED_CONFIG_MAX ((size_t)64 << 20)
 /* Half of the log socket's minimum queue length (net.unix.max_dgram_qlen). A full queue drops lines. */
 #define QUEUE_HALF   5
@@ -50,15 +50,16 @@ struct mesh_actor {
     /* The configuration of an inherited HAProxy; empty once this daemon takes over. */
     struct buf inherited;
     /* Until then, `inherited` is kept if it has services that this daemon does not know. */
-    kith_time hold_until_us;
-    kith_time start_us; /* no load before this: other hosts are still learning this host's CA */
+    kith_time keep_until_us;
+    kith_time
+        earliest_load_us; /* no load before this: other hosts are still learning this host's CA */
     kith_time loaded_us, load_took_us;
     struct reloads reloads;
-    kith_time read_us;     /* next read of the request log; 0: as soon as lines arrive */
-    kith_time steered_us;  /* last update of the weights */
-    bool active;           /* the weights may need an update */
-    kith_time periodic_us; /* next run of run_periodic_tasks() */
-    kith_time window_us;
+    kith_time read_us;       /* next read of the request log; 0: as soon as lines arrive */
+    kith_time reweighted_us; /* last update of the weights */
+    bool needs_reweight;     /* the weights may need an update */
+    kith_time periodic_us;   /* next run of run_periodic_tasks() */
+    kith_time window_start_us;
     uint32_t refusals; /* in the current window */
     struct load_poller poller;
     struct ingress_certs certs;
@@ -121,11 +122,11 @@ static void send_commands(struct mesh_actor *a, struct bytes commands)
 static void send_runtime_updates(struct mesh_actor *a)
 {
     struct buf commands = {0};
-    haproxy_steps(&commands, &a->mesh);
+    haproxy_steps_write(&commands, &a->mesh);
     /* A worker that is starting would lack a certificate that its predecessor serves already. */
     if (a->state == PROXY_UP)
-        haproxy_https_steps(&commands, &a->mesh.https);
-    (void)haproxy_tls_steps(&commands, &a->mesh, clock_wall_us() / KITH_SEC);
+        haproxy_https_write_commands(&commands, &a->mesh.https);
+    (void)haproxy_tls_write_commands(&commands, &a->mesh, clock_wall_us() / KITH_SEC);
     send_commands(a, buf_bytes(&commands));
     keys_wipe(commands.data, commands.len);
     buf_deinit(&commands);
@@ -138,7 +139,7 @@ static void update_before_reload(struct mesh_actor *a)
     struct buf commands = {0};
     if (!a->mesh.needs_reload || !proxy_is_running(a->proxy))
         return;
-    haproxy_steps_before_reload(&commands, &a->mesh);
+    haproxy_steps_write_pre_reload(&commands, &a->mesh);
     send_commands(a, buf_bytes(&commands));
     buf_deinit(&commands);
 }
@@ -148,7 +149,7 @@ static void delete_servers(struct mesh_actor *a)
 {
     struct haproxy_drain_cursor at = {0};
     struct buf command = {0}, response = {0};
-    while (haproxy_next_draining(&command, &a->mesh, &at)) {
+    while (haproxy_delete_next_draining(&command, &a->mesh, &at)) {
         if (proxy_query(a->proxy, buf_bytes(&command), &response) != 0)
             break;
         if (strstr(buf_cstr(&response), "deleted") != NULL ||
@@ -196,16 +197,16 @@ struct rendering { /* HAProxy's configuration and the files that it names */
 static void render_config(struct mesh_actor *a, struct rendering *r)
 {
     struct haproxy_setup setup = {
-        .socket = proxy_next_socket(a->proxy),
+        .socket_number = proxy_next_socket(a->proxy),
         .user = geteuid() == 0 ? a->config->user : NULL,
         .log = proxy_log_path(a->proxy),
-        .ingress = {.addresses = a->ports.open,
-                    .addresses_n = a->ports.open_n,
-                    .certificates = a->https ? a->config->entry.certificates : NULL,
-                    .managed = haproxy_https_any(&a->mesh.https),
+        .ingress = {.addresses = a->ports.usable,
+                    .addresses_n = a->ports.usable_n,
+                    .certificates = a->https ? a->config->listeners.certificates : NULL,
+                    .managed = haproxy_https_has_cert(&a->mesh.https),
                     .v6only = a->ports.v6only}};
-    haproxy_config(&r->config, &a->mesh, &setup);
-    r->files_n = haproxy_tls_files(&r->files, &a->mesh, clock_wall_us() / KITH_SEC, &r->mem);
+    haproxy_write_config(&r->config, &a->mesh, &setup);
+    r->files_n = haproxy_tls_build_files(&r->files, &a->mesh, clock_wall_us() / KITH_SEC, &r->mem);
 }
 
 static void rendering_deinit(struct rendering *r)
@@ -216,15 +217,16 @@ static void rendering_deinit(struct rendering *r)
 
 static void copy_binds(struct buf *ret, const struct buf *config)
 {
-    struct bytes binds = haproxy_ingress_binds(buf_bytes(config));
+    struct bytes binds = haproxy_ingress_find_binds(buf_bytes(config));
     buf_reset(ret);
     buf_append(ret, binds.data, binds.len);
 }
 
 static bool try_ports(struct mesh_actor *a)
 {
-    bool https = a->config->entry.certificates != NULL || haproxy_https_any(&a->mesh.https);
-    return ingress_ports_try(&a->ports, proxy_is_running(a->proxy), https);
+    bool https =
+        a->config->listeners.certificates != NULL || haproxy_https_has_cert(&a->mesh.https);
+    return ingress_ports_probe(&a->ports, proxy_is_running(a->proxy), https);
 }
 
 static void load_config(struct mesh_actor *a, kith_time now_us)
@@ -233,7 +235,7 @@ static void load_config(struct mesh_actor *a, kith_time now_us)
     if (a->state == PROXY_UP)
         send_runtime_updates(a); /* the current worker serves until the reload completes */
     check_tls_port(a);
-    a->https = a->certs.path != NULL && ingress_certs_usable(&a->certs);
+    a->https = a->certs.path != NULL && ingress_certs_are_usable(&a->certs);
     (void)try_ports(a);
     render_config(a, &r);
     copy_binds(&a->binds, &r.config);
@@ -248,7 +250,7 @@ static void load_config(struct mesh_actor *a, kith_time now_us)
 
 static bool may_load(const struct mesh_actor *a, kith_time now_us)
 {
-    return proxy_may_load(a->proxy, now_us) && now_us >= a->start_us &&
+    return proxy_may_load(a->proxy, now_us) && now_us >= a->earliest_load_us &&
            now_us >= a->loaded_us + 3 * a->load_took_us;
 }
 
@@ -262,7 +264,7 @@ static bool is_needed(const struct mesh_actor *a)
  * them from other hosts. */
 static bool should_keep_inherited(const struct mesh_actor *a, kith_time now_us)
 {
-    return a->inherited.len > 0 && now_us < a->hold_until_us && proxy_is_running(a->proxy) &&
+    return a->inherited.len > 0 && now_us < a->keep_until_us && proxy_is_running(a->proxy) &&
            !(is_needed(a) && haproxy_config_covers(&a->mesh, buf_bytes(&a->inherited)));
 }
 
@@ -317,8 +319,8 @@ static void isolate_load_failure(struct mesh_actor *a)
     const char *problem = proxy_problem(a->proxy);
     if (problem == NULL)
         return;
-    if (haproxy_https_blame(&a->mesh.https, problem) ||
-        (ingress_certs_usable(&a->certs) && ingress_certs_blame(&a->certs, problem)) ||
+    if (haproxy_https_exclude_refused(&a->mesh.https, problem) ||
+        (ingress_certs_are_usable(&a->certs) && ingress_certs_blame(&a->certs, problem)) ||
         exclude_services(a))
         proxy_clear_backoff(a->proxy);
     a->mesh.needs_reload = true; /* if no cause was found, the retry comes after a delay */
@@ -327,7 +329,7 @@ static void isolate_load_failure(struct mesh_actor *a)
 static void update_proxy_state(struct mesh_actor *a, kith_time now_us)
 {
     enum proxy_state before = a->state;
-    a->state = proxy_turn(a->proxy, now_us);
+    a->state = proxy_poll(a->proxy, now_us);
     if (before == PROXY_LOADING && a->state != PROXY_LOADING)
         isolate_load_failure(a);
     if (before != PROXY_LOADING || a->state != PROXY_UP)
@@ -338,8 +340,8 @@ static void update_proxy_state(struct mesh_actor *a, kith_time now_us)
     TREE_FOREACH (s, mesh_services, &a->mesh.services)
         s->loaded = s->loaded || (s->configured && proxy_problem(a->proxy) == NULL);
     if (proxy_problem(a->proxy) == NULL) {
-        buf_reset(&a->ports.held);
-        buf_append(&a->ports.held, a->binds.data, a->binds.len);
+        buf_reset(&a->ports.active_binds);
+        buf_append(&a->ports.active_binds, a->binds.data, a->binds.len);
     }
     struct buf replay = a->replay;
     a->replay = (struct buf){0};
@@ -367,7 +369,7 @@ static void handle_request_line(struct mesh_actor *a, struct bytes line, kith_ti
     if (result != 0)
         return;
     steering_record(&a->mesh, &r, now_ms(now_us));
-    a->active = true;
+    a->needs_reweight = true;
 }
 
 static void read_request_log(struct mesh_actor *a, kith_time now_us)
@@ -399,7 +401,7 @@ static void poll_retries(struct mesh_actor *a, kith_time now_us)
 {
     struct buf command = {0}, response = {0};
     struct mesh_service *s = NULL;
-    while ((s = retries_next(&command, &a->mesh, s)) != NULL) {
+    while ((s = retries_query_next(&command, &a->mesh, s)) != NULL) {
         if (proxy_query(a->proxy, buf_bytes(&command), &response) == 0)
             retries_apply_stats(s, buf_bytes(&response), now_ms(now_us));
         buf_reset(&command);
@@ -411,12 +413,13 @@ static void poll_retries(struct mesh_actor *a, kith_time now_us)
 
 static void update_weights(struct mesh_actor *a, kith_time now_us)
 {
-    if (!a->active || now_us < a->steered_us + STEERING_EVERY_MS * KITH_MS)
+    if (!a->needs_reweight || now_us < a->reweighted_us + STEERING_EVERY_MS * KITH_MS)
         return;
     if (a->state == PROXY_UP)
         poll_retries(a, now_us);
-    a->active = steering_update(&a->mesh, now_ms(now_us), now_ms(now_us) - now_ms(a->steered_us));
-    a->steered_us = now_us;
+    a->needs_reweight =
+        steering_update(&a->mesh, now_ms(now_us), now_ms(now_us) - now_ms(a->reweighted_us));
+    a->reweighted_us = now_us;
 }
 
 static void apply_lookup(struct mesh_actor *a, const struct effect_lookup *e)
@@ -427,14 +430,14 @@ static void apply_lookup(struct mesh_actor *a, const struct effect_lookup *e)
      * are incremental. */
     a->complete = a->complete || e->whole || (!a->has_update && !e->anew);
     a->has_update = true;
-    a->active = true;
+    a->needs_reweight = true;
 }
 
 static void apply_ingress(struct mesh_actor *a, const struct effect_ingress *e)
 {
     if (haproxy_ingress_update(&a->mesh.ingress, e, clock_wall_us() / KITH_SEC))
         a->mesh.needs_reload = true;
-    if (ingress_ports_want(&a->ports, &a->config->entry, e))
+    if (ingress_ports_set_wanted(&a->ports, &a->config->listeners, e))
         a->mesh.needs_reload = true;
 }
 
@@ -442,13 +445,13 @@ static void apply_trust(struct mesh_actor *a, const struct effect_mesh_trust *e)
 {
     mesh_apply_trust(&a->mesh, e);
     if (e->notice_ms > 0)
-        a->start_us = clock_now_us() + e->notice_ms * KITH_MS;
+        a->earliest_load_us = clock_now_us() + e->notice_ms * KITH_MS;
 }
 
 static void update_tracing(struct mesh_actor *a)
 {
     struct mesh_tracing now;
-    now.on = telemetry_sampling(a->telemetry, &now.sample_ppm);
+    now.on = telemetry_get_sample_rate(a->telemetry, &now.sample_ppm);
     if (now.on != a->mesh.tracing.on || now.sample_ppm != a->mesh.tracing.sample_ppm)
         a->mesh.needs_reload = true;
     a->mesh.tracing = now;
@@ -475,14 +478,14 @@ static void apply_effect(struct mesh_actor *a, const struct effect *e)
 static void report_status(struct mesh_actor *a, kith_time now_us)
 {
     struct buf status = {0};
-    struct mesh_trouble trouble = {.problem = proxy_problem(a->proxy),
-                                   .still_running = a->state != PROXY_OFF,
-                                   .starting = a->state != PROXY_UP,
-                                   .certificates = buf_bytes(&a->certs.error),
-                                   .https = a->https && a->state != PROXY_OFF,
-                                   .ingress = a->ports.problem.len > 0
-                                                  ? buf_bytes(&a->ports.problem)
-                                                  : haproxy_https_refusal(&a->mesh.https)};
+    struct mesh_problems trouble = {.problem = proxy_problem(a->proxy),
+                                    .still_running = a->state != PROXY_OFF,
+                                    .starting = a->state != PROXY_UP,
+                                    .certificates = buf_bytes(&a->certs.error),
+                                    .https = a->https && a->state != PROXY_OFF,
+                                    .ingress = a->ports.problem.len > 0
+                                                   ? buf_bytes(&a->ports.problem)
+                                                   : haproxy_https_refusal(&a->mesh.https)};
     mesh_status_write(&status, &a->mesh, &trouble, now_ms(now_us));
     if (!bytes_equal(buf_bytes(&status), buf_bytes(&a->last_report))) {
         struct report *r = report_new(EVENT_MESH);
@@ -498,7 +501,7 @@ static void poll_certs(struct mesh_actor *a)
 {
     if (!ingress_certs_poll(&a->certs))
         return;
-    if (ingress_certs_usable(&a->certs) || proxy_problem(a->proxy) != NULL) {
+    if (ingress_certs_are_usable(&a->certs) || proxy_problem(a->proxy) != NULL) {
         a->mesh.needs_reload = true;
         proxy_clear_backoff(a->proxy);
     }
@@ -509,12 +512,12 @@ static void run_periodic_tasks(struct mesh_actor *a, kith_time now_us)
     if (now_us < a->periodic_us)
         return;
     a->periodic_us = now_us + SECOND_US;
-    if (now_us >= a->window_us + MESH_WINDOW_MS * KITH_MS) {
+    if (now_us >= a->window_start_us + MESH_WINDOW_MS * KITH_MS) {
         mesh_status_end_window(&a->mesh);
         if (a->refusals > REFUSALS_MAX)
             log_line(LOG_WARN_, "mesh: %u more were refused", a->refusals - REFUSALS_MAX);
         a->refusals = 0;
-        a->window_us = now_us;
+        a->window_start_us = now_us;
         bool outdated = proxy_is_outdated(a->proxy);
         if (outdated)
             exclusion_clear(&a->mesh);
@@ -536,15 +539,16 @@ static void run_periodic_tasks(struct mesh_actor *a, kith_time now_us)
 static kith_time next_deadline(const struct mesh_actor *a)
 {
     kith_time at_us = kith_time_min(a->periodic_us, proxy_deadline(a->proxy));
-    if (a->state == PROXY_OFF && a->hold_until_us > clock_now_us())
-        at_us = kith_time_min(at_us, a->hold_until_us);
-    if (a->start_us > clock_now_us())
-        at_us = kith_time_min(at_us, a->start_us);
+    if (a->state == PROXY_OFF && a->keep_until_us > clock_now_us())
+        at_us = kith_time_min(at_us, a->keep_until_us);
+    if (a->earliest_load_us > clock_now_us())
+        at_us = kith_time_min(at_us, a->earliest_load_us);
     if (a->state == PROXY_UP)
         at_us = kith_time_min(at_us, load_poller_deadline(&a->poller));
     if (a->read_us != 0)
         at_us = kith_time_min(at_us, a->read_us);
-    return a->active ? kith_time_min(at_us, a->steered_us + STEERING_EVERY_MS * KITH_MS) : at_us;
+    return a->needs_reweight ? kith_time_min(at_us, a->reweighted_us + STEERING_EVERY_MS * KITH_MS)
+                             : at_us;
 }
 
 static void run_turn(struct mesh_actor *a, bool *ret_end)
@@ -565,7 +569,7 @@ static void run_turn(struct mesh_actor *a, bool *ret_end)
     reconcile_proxy(a, now_us);
     run_periodic_tasks(a, now_us);
     if (a->state == PROXY_UP)
-        load_poller_turn(&a->poller, &a->mesh, a->proxy, clock_now_us());
+        load_poller_sample(&a->poller, &a->mesh, a->proxy, clock_now_us());
 }
 
 static void read_inherited_config(struct mesh_actor *a)
@@ -573,8 +577,8 @@ static void read_inherited_config(struct mesh_actor *a)
     char file[RUNDIR_PATH_MAX];
     if (rundir_path(file, a->config->data, "mesh", HAPROXY_FILE))
         (void)file_read(&a->inherited, file, INHERITED_CONFIG_MAX);
-    copy_binds(&a->ports.held, &a->inherited);
-    a->hold_until_us = clock_now_us() + HOLD_US;
+    copy_binds(&a->ports.active_binds, &a->inherited);
+    a->keep_until_us = clock_now_us() + KEEP_INHERITED_US;
 }
 
 static void run_actor(zsock_t *pipe, void *arg)
@@ -583,7 +587,7 @@ static void run_actor(zsock_t *pipe, void *arg)
     const struct mesh_actor_config *c = a->config;
     bool end = false;
     a->pipe = pipe;
-    ingress_certs_init(&a->certs, &c->entry, c->check_certificates);
+    ingress_certs_init(&a->certs, &c->listeners, c->check_certificates);
     (void)ingress_certs_poll(&a->certs);
     pollset_init(&a->set);
     pollset_add_pipe(&a->set, &a->jobs, zsock_resolve(pipe));

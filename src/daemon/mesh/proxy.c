@@ -23,7 +23,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define MASTER            "master.sock"
+#define MASTER_SOCKET     "master.sock"
 #define CHECK_FILE        "check.cfg"
 #define SERVICE           "haproxy"
 #define SLOT              "0"
@@ -32,14 +32,14 @@
 #define OUTPUT_TAIL_BYTES 2000 /* the amount of output that is searched for an error */
 /* A master does not respond while it reloads, and the current worker gets no commands while this thread waits. So the
  * wait must be much shorter than the time for which a stopping instance still serves (`stop.after`). */
-#define MASTER_MS 100
+#define MASTER_TIMEOUT_MS 100
 /* HAProxy exits immediately on SIGTERM, but its master can lose the signal during a reload. */
 #define KILL_AFTER_US (1 * KITH_SEC)
 
 struct program_file {
     dev_t device;
     ino_t inode; /* 0: not known */
-    time_t changed;
+    time_t mtime;
 };
 
 struct proxy {
@@ -59,9 +59,9 @@ struct proxy {
     unsigned next_socket; /* the same for the worker that is loading */
     kith_time loaded_us;  /* start of the last load */
     kith_time poll_us;
-    kith_time master_us; /* next check with the master for a failed reload */
-    int reloads;         /* the master's reload count before this load */
-    kith_time retry_us;  /* earliest time for the next load */
+    kith_time master_poll_us; /* next check with the master for a failed reload */
+    int reloads;              /* the master's reload count before this load */
+    kith_time retry_us;       /* earliest time for the next load */
     kith_time started_us;
     kith_time backoff_us; /* delay after the next exit; reset by PROXY_STABLE_US of uptime */
     int requests_fd;      /* see request_socket.h; -1: there is none */
@@ -105,14 +105,14 @@ static bool find_program(char ret[RUNDIR_PATH_MAX])
 static void adopt_running(struct proxy *p, struct procs *procs)
 {
     struct arena mem = {0};
-    struct procs_found found = procs_find(procs, &mem);
+    struct procs_found found = procs_adopt_all(procs, &mem);
     for (uint32_t i = 0; i < found.count; i++)
         if (found.items[i].running)
             p->instance = found.items[i].instance;
     arena_deinit(&mem);
 }
 
-static void open_requests(struct proxy *p)
+static void open_request_log(struct proxy *p)
 {
     char path[RUNDIR_PATH_MAX];
     p->requests_fd = -1;
@@ -142,7 +142,7 @@ struct proxy *proxy_new(const struct proxy_config *c)
     if (!rundir_make(p->dir, 0711))
         log_line(LOG_ERROR_, "mesh: cannot create %s: %s", p->dir, strerror(errno));
     chmod(p->dir, 0711);
-    open_requests(p);
+    open_request_log(p);
     struct procs_config config = {
         .data = p->dir, .kith_run = c->kith_run, .open_files = c->open_files};
     struct procs *procs = procs_new(&config);
@@ -240,7 +240,7 @@ bool proxy_is_outdated(struct proxy *p)
 {
     struct program_file now = stat_program(), was = p->program;
     return now.inode != 0 && was.inode != 0 &&
-           (now.inode != was.inode || now.device != was.device || now.changed != was.changed);
+           (now.inode != was.inode || now.device != was.device || now.mtime != was.mtime);
 }
 
 /* Accepts request log lines from this worker from now on. */
@@ -272,7 +272,7 @@ static void start_haproxy(struct proxy *p, const char *file, kith_time now_us)
         return;
     }
     const struct bytes argv[] = {bytes_str(program), bytes_str("-W"),
-                                 bytes_str("-S"),    bytes_str("unix@" MASTER ",mode,600"),
+                                 bytes_str("-S"),    bytes_str("unix@" MASTER_SOCKET ",mode,600"),
                                  bytes_str("-f"),    bytes_str(file)};
     identity_random(&p->instance, sizeof p->instance);
     p->instance.b[0] &= 0x7f; /* the first character of a ULID is at most 7 */
@@ -292,17 +292,17 @@ static void start_haproxy(struct proxy *p, const char *file, kith_time now_us)
 static bool query_master_briefly(struct proxy *p, const char *text, struct buf *ret)
 {
     struct bytes command = bytes_str(text);
-    int fd = proxy_socket_open(p->work_dir, MASTER);
+    int fd = proxy_socket_open(p->work_dir, MASTER_SOCKET);
     if (fd < 0)
         return false;
-    (void)proxy_socket_query(fd, &command, MASTER_MS, ret);
+    (void)proxy_socket_query(fd, &command, MASTER_TIMEOUT_MS, ret);
     close(fd);
     return true;
 }
 
 int proxy_query_master(struct proxy *p, struct bytes commands, struct buf *ret)
 {
-    int fd = proxy_socket_open(p->work_dir, MASTER);
+    int fd = proxy_socket_open(p->work_dir, MASTER_SOCKET);
     if (fd < 0)
         return 1;
     int r = proxy_socket_query_all(fd, commands, PROXY_TIMEOUT_MS, ret);
@@ -386,7 +386,7 @@ enum proxy_state proxy_load(struct proxy *p, struct bytes config, const struct h
     p->program = stat_program();
     p->loaded_us = now_us;
     p->poll_us = now_us + PROXY_POLL_US;
-    p->master_us = now_us + PROXY_MASTER_US;
+    p->master_poll_us = now_us + PROXY_MASTER_POLL_US;
     p->stopping = false;
     return p->state;
 }
@@ -424,7 +424,7 @@ enum exclusion_verdict proxy_check(const struct proxy *p, struct bytes config,
     unlink(file);
     struct bytes alert = first_alert(buf_cstr(&output));
     if (alert.len == 0)
-        alert = network_tool_line(&output);
+        alert = network_tool_first_line(&output);
     buf_append(message, alert.data, alert.len);
     buf_deinit(&output);
     if (status == 1)
@@ -442,7 +442,7 @@ static void read_problem(struct proxy *p)
     if (rundir_path(run, p->dir, "run", NULL) &&
         rundir_path(dir, run, ulid_text(&p->instance).s, NULL) &&
         outlog_reader_open(&reader, dir)) {
-        (void)outlog_reader_bytes(&reader, outlog_reader_tail(&reader, OUTPUT_TAIL_BYTES), &text);
+        (void)outlog_reader_read(&reader, outlog_reader_tail(&reader, OUTPUT_TAIL_BYTES), &text);
         outlog_reader_close(&reader);
         const char *last = buf_cstr(&text), *later;
         while ((later = strstr(last + 1, "Reloading HAProxy")) != NULL)
@@ -495,11 +495,11 @@ static void handle_process_event(struct proxy *p, const struct event *e, kith_ti
 static bool has_load_failed(struct proxy *p, kith_time now_us)
 {
     bool failed = false;
-    if (now_us - p->loaded_us > PROXY_LOAD_US)
+    if (now_us - p->loaded_us > PROXY_LOAD_TIMEOUT)
         return true;
-    if (now_us < p->master_us)
+    if (now_us < p->master_poll_us)
         return false;
-    p->master_us = now_us + PROXY_MASTER_US;
+    p->master_poll_us = now_us + PROXY_MASTER_POLL_US;
     int reloads = count_reloads(p, &failed);
     if (reloads <= p->reloads || !failed)
         return false;
@@ -512,7 +512,7 @@ static bool has_load_failed(struct proxy *p, kith_time now_us)
 static bool is_slow_to_start(const struct proxy *p, kith_time now_us)
 {
     kith_time took_us = now_us - p->loaded_us;
-    return p->starting && took_us > PROXY_LOAD_US && took_us < PROXY_START_US;
+    return p->starting && took_us > PROXY_LOAD_TIMEOUT && took_us < PROXY_START_TIMEOUT;
 }
 
 static void poll_new_worker(struct proxy *p, kith_time now_us)
@@ -527,16 +527,16 @@ static void poll_new_worker(struct proxy *p, kith_time now_us)
         allow_log_sender(p, worker);
     } else if (is_slow_to_start(p, now_us)) {
         set_problem(p, "HAProxy is slow to start; the host may be overloaded");
-        p->poll_us = now_us + PROXY_MASTER_US;
+        p->poll_us = now_us + PROXY_MASTER_POLL_US;
     } else if (has_load_failed(p, now_us)) {
         read_problem(p);
         bool has_old_worker = worker_pid_at(p, p->socket) != 0;
         p->state = has_old_worker ? PROXY_UP : PROXY_OFF;
-        p->retry_us = now_us + (has_old_worker ? PROXY_REFUSED_US : PROXY_RETRY_US);
+        p->retry_us = now_us + (has_old_worker ? PROXY_RELOAD_RETRY_US : PROXY_RETRY_US);
     }
 }
 
-enum proxy_state proxy_turn(struct proxy *p, kith_time now_us)
+enum proxy_state proxy_poll(struct proxy *p, kith_time now_us)
 {
     bool end = false;
     if (pollset_ready(&p->reports) != 0)
@@ -567,7 +567,7 @@ void proxy_await_exit(struct proxy *p)
     pollset_remove(&p->requests);
     while (p->stopping && clock_now_us() < deadline_us) {
         pollset_wait(p->config->set, proxy_deadline(p));
-        (void)proxy_turn(p, clock_now_us());
+        (void)proxy_poll(p, clock_now_us());
     }
     if (p->stopping)
         log_line(LOG_ERROR_, "mesh: HAProxy has not exited, and may still hold its ports");

@@ -15,17 +15,17 @@
 #include "daemon/pollset.h"
 #include "lib/base/buf.h"
 
-#define PROXY_TIMEOUT_MS 1000
-#define PROXY_LOAD_US    (20 * KITH_SEC) /* timeout for a new worker to come up */
-#define PROXY_START_US   (5 * KITH_MIN)  /* the same for the first worker */
-#define PROXY_POLL_US    (10 * KITH_MS)  /* poll interval for a new worker */
-#define PROXY_MASTER_US  (300 * KITH_MS) /* poll interval for a failed reload */
-#define PROXY_STABLE_US  (10 * KITH_SEC) /* uptime after which a restart is immediate */
-#define PROXY_BACKOFF_US (500 * KITH_MS) /* first restart backoff; it then doubles */
-#define PROXY_RETRY_US   (5 * KITH_SEC)  /* maximum restart backoff */
+#define PROXY_TIMEOUT_MS     1000
+#define PROXY_LOAD_TIMEOUT   (20 * KITH_SEC) /* timeout for a new worker to come up */
+#define PROXY_START_TIMEOUT  (5 * KITH_MIN)  /* the same for the first worker */
+#define PROXY_POLL_US        (10 * KITH_MS)  /* poll interval for a new worker */
+#define PROXY_MASTER_POLL_US (300 * KITH_MS) /* poll interval for a failed reload */
+#define PROXY_STABLE_US      (10 * KITH_SEC) /* uptime after which a restart is immediate */
+#define PROXY_BACKOFF_US     (500 * KITH_MS) /* first restart backoff; it then doubles */
+#define PROXY_RETRY_US       (5 * KITH_SEC)  /* maximum restart backoff */
 /* Delay before retrying a failed reload. It is long because no client can connect while HAProxy tries to bind a
  * port. */
-#define PROXY_REFUSED_US (1 * KITH_MIN)
+#define PROXY_RELOAD_RETRY_US (1 * KITH_MIN)
 
 struct proxy;
 
@@ -47,7 +47,7 @@ void proxy_free(struct proxy *p);                      /* leaves HAProxy running
 bool proxy_is_running(const struct proxy *p);
 
 /* Writes the configuration and the files that it refers to, then starts or reloads HAProxy. Check proxy_may_load()
- * first. Returns the state as proxy_turn() does. The next turn may already find the load complete. */
+ * first. Returns the state as proxy_poll() does. The next turn may already find the load complete. */
 enum proxy_state proxy_load(struct proxy *p, struct bytes config, const struct haproxy_file *files,
                             uint32_t files_n, kith_time now_us);
 void proxy_stop(struct proxy *p); /* also closes its connections */
@@ -61,7 +61,7 @@ enum exclusion_verdict proxy_check(const struct proxy *p, struct bytes config,
                                    struct buf *message);
 
 /* Handles HAProxy's exit and the progress of a load, and returns the new state. Call after each pollset_wait(). */
-enum proxy_state proxy_turn(struct proxy *p, kith_time now_us);
+enum proxy_state proxy_poll(struct proxy *p, kith_time now_us);
 kith_time proxy_deadline(const struct proxy *p);
 
 /* Returns the current error, or NULL. */

@@ -7,12 +7,12 @@
 
 #include <string.h>
 
-#define DAY_S      86400u
-#define FINE_S     (8 * DAY_S - 2 * ANOMALY_STEP_S) /* retention of 5-minute means */
-#define COARSE_S   1200u                            /* step of older values */
-#define ALL_S      (28 * DAY_S)
-#define STEPS_MAX  4096u
-#define THOUSANDTH 1000
+#define DAY_S           86400u
+#define FINE_SPAN_S     (8 * DAY_S - 2 * ANOMALY_STEP_S) /* retention of 5-minute means */
+#define COARSE_STEP_S   1200u                            /* step of older values */
+#define TRAINING_SPAN_S (28 * DAY_S)
+#define STEPS_MAX       4096u
+#define SCORE_SCALE     1000
 
 struct anomaly_series {
     struct bytes name; /* owned */
@@ -56,20 +56,20 @@ static uint64_t round_to_u64(double value)
 
 static void explain_alarm(struct anomaly_series *s, enum figure_unit unit, double value)
 {
-    const struct anomaly *o = s->model;
+    const struct anomaly *model = s->model;
     struct buf text = {0};
 
     buf_printf(&text, BYTES_FMT " is ", BYTES_ARG(last_part(s->name)));
-    wording_value(&text, round_to_u64(value), unit);
-    if (o->sustained) {
+    wording_print_value(&text, round_to_u64(value), unit);
+    if (model->sustained) {
         buf_printf(&text,
                    ", and for an hour it was further %s the expected value than at any time in "
                    "four weeks; expected ",
-                   value > o->expected ? "above" : "below");
-        wording_value(&text, round_to_u64(o->expected), unit);
+                   value > model->expected ? "above" : "below");
+        wording_print_value(&text, round_to_u64(model->expected), unit);
     } else {
         buf_str(&text, ", and the closest value in four weeks was ");
-        wording_value(&text, round_to_u64(o->near), unit);
+        wording_print_value(&text, round_to_u64(model->nearest_value), unit);
     }
     mem_free((void *)(uintptr_t)s->why.data);
     s->why = bytes_of(mem_copy(text.data, text.len), text.len);
@@ -95,7 +95,7 @@ static void feed_model(struct anomaly_series *s, const struct history *h,
             anomaly_preload(s->model, at_s, (double)values[i]);
         } else if (anomaly_add(s->model, at_s, (double)values[i])) {
             s->alarm_s = at_s + step_s;
-            s->score = (uint64_t)(s->model->score * THOUSANDTH);
+            s->score = (uint64_t)(s->model->score * SCORE_SCALE);
             explain_alarm(s, (enum figure_unit)source->unit, (double)values[i]);
         }
     }
@@ -108,12 +108,14 @@ static void catch_up(struct anomaly_series *s, const struct history *h,
 {
     uint64_t to_s = now_s / ANOMALY_STEP_S * ANOMALY_STEP_S;
 
-    if (s->until_s > now_s || s->until_s + FINE_S < to_s) { /* a new series, or a clock step */
+    if (s->until_s > now_s || s->until_s + FINE_SPAN_S < to_s) { /* a new series, or a clock step */
         anomaly_init(s->model, ANOMALY_STEP_S);
-        s->until_s = (to_s > ALL_S ? to_s - ALL_S : 0) / COARSE_S * COARSE_S;
+        s->until_s =
+            (to_s > TRAINING_SPAN_S ? to_s - TRAINING_SPAN_S : 0) / COARSE_STEP_S * COARSE_STEP_S;
         feed_model(s, h, source,
-                   (to_s > FINE_S ? to_s - FINE_S : 0) / COARSE_S * COARSE_S + COARSE_S, COARSE_S,
-                   now_s);
+                   (to_s > FINE_SPAN_S ? to_s - FINE_SPAN_S : 0) / COARSE_STEP_S * COARSE_STEP_S +
+                       COARSE_STEP_S,
+                   COARSE_STEP_S, now_s);
     }
     if (s->until_s < to_s)
         feed_model(s, h, source, to_s, ANOMALY_STEP_S, now_s);
@@ -134,7 +136,8 @@ static struct metric_value make_metric(const struct anomaly_series *s, uint64_t 
                                        struct arena *mem)
 {
     struct bytes last = last_part(s->name);
-    bool anomalous = s->alarm_s && now_s >= s->alarm_s && now_s - s->alarm_s < ANOMALY_WATCH_LASTS;
+    bool anomalous =
+        s->alarm_s && now_s >= s->alarm_s && now_s - s->alarm_s < ANOMALY_WATCH_ALARM_S;
 
     return (struct metric_value){
         .series = bytes_str(arena_printf(mem, "%.*s" METRIC_ANOMALY BYTES_FMT,
@@ -166,7 +169,7 @@ uint32_t anomaly_watch_update(struct anomaly_watch *w, const struct history *h,
 
         if (old_index < w->count && bytes_equal(w->items[old_index].name, source.name)) {
             *s = w->items[old_index++];
-        } else if (added++ < ANOMALY_WATCH_NEW) {
+        } else if (added++ < ANOMALY_WATCH_BUILD_MAX) {
             s->name = bytes_of(mem_copy(source.name.data, source.name.len), source.name.len);
             s->model = mem_alloc(sizeof(*s->model));
         } else {

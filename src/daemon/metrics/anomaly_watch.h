@@ -5,15 +5,15 @@
  * 4 KiB.
  *
  * The model of a series is built from its last four weeks on first use, also after a restart. That takes about 5 ms, so
- * only ANOMALY_WATCH_NEW are built at a time. An alarm lasts for ANOMALY_WATCH_LASTS.
+ * only ANOMALY_WATCH_BUILD_MAX are built at a time. An alarm lasts for ANOMALY_WATCH_ALARM_S.
  */
 #include "core/wire/wire_metric.h"
 #include "lib/base/arena.h"
 #include "metrics/store/history.h"
 
-#define ANOMALY_WATCH_MAX   500u
-#define ANOMALY_WATCH_NEW   8u
-#define ANOMALY_WATCH_LASTS 1800u /* seconds; merges alarms that are close together */
+#define ANOMALY_WATCH_MAX       500u
+#define ANOMALY_WATCH_BUILD_MAX 8u
+#define ANOMALY_WATCH_ALARM_S   1800u /* seconds; merges alarms that are close together */
 
 struct anomaly_watch {            /* valid and empty when zeroed */
     struct anomaly_series *items; /* sorted by name */

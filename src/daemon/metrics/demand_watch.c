@@ -5,19 +5,19 @@
 #include "metrics/store/packed_value.h"
 #include "metrics/store/window.h"
 
-#define MINUTE_S 60u
-#define PAST_S   (2 * 86400u - 2 * MINUTE_S) /* retention of per-minute values */
+#define MINUTE_S    60u
+#define RETENTION_S (2 * 86400u - 2 * MINUTE_S) /* retention of per-minute values */
 /* The number of recent forecasts whose target time has not passed yet. */
-#define HIGHS (DEMAND_WATCH_AHEAD + 1)
-#define STEPS 4096u
+#define FORECASTS_MAX (DEMAND_WATCH_AHEAD + 1)
+#define STEPS_MAX     4096u
 
 struct demand_series {
     struct bytes name; /* owned */
     struct minutes *model;
-    uint64_t until_s;
-    double highs[HIGHS];
-    uint32_t highs_n;
-    bool seen;
+    uint64_t fed_until_s;
+    double forecasts[FORECASTS_MAX];
+    uint32_t forecasts_n;
+    bool active;
 };
 
 static void free_series(struct demand_series *s)
@@ -56,20 +56,20 @@ static void catch_up(struct demand_series *s, const struct history *h, uint32_t 
                      uint64_t now_s)
 {
     uint64_t to_s = now_s / MINUTE_S * MINUTE_S;
-    if (s->until_s == 0 || s->until_s > to_s || s->until_s + PAST_S < to_s)
-        s->until_s = to_s > PAST_S ? to_s - PAST_S : 0;
-    if (s->until_s == to_s)
+    if (s->fed_until_s == 0 || s->fed_until_s > to_s || s->fed_until_s + RETENTION_S < to_s)
+        s->fed_until_s = to_s > RETENTION_S ? to_s - RETENTION_S : 0;
+    if (s->fed_until_s == to_s)
         return;
-    struct window w = window_fit(h, s->until_s, to_s, MINUTE_S, STEPS, now_s);
+    struct window w = window_fit(h, s->fed_until_s, to_s, MINUTE_S, STEPS_MAX, now_s);
     uint64_t *values = mem_alloc(w.steps * sizeof *values);
     window_read(h, &w, &column, 1, values);
     for (uint32_t i = 0; i < w.steps; i++) {
         if (values[i] == METRIC_NONE)
             continue;
         minutes_add(s->model, w.from_s + (uint64_t)i * w.step_s, (double)values[i]);
-        s->highs[s->highs_n++ % HIGHS] = s->model->high;
+        s->forecasts[s->forecasts_n++ % FORECASTS_MAX] = s->model->p90;
     }
-    s->until_s = to_s;
+    s->fed_until_s = to_s;
     mem_free(values);
 }
 
@@ -77,8 +77,8 @@ static struct metric_value make_metric(const struct demand_series *s, struct are
 {
     const struct bytes end = bytes_str("demand");
     double peak = 0;
-    for (uint32_t i = 0; i < HIGHS && i < s->highs_n; i++)
-        peak = s->highs[i] > peak ? s->highs[i] : peak;
+    for (uint32_t i = 0; i < FORECASTS_MAX && i < s->forecasts_n; i++)
+        peak = s->forecasts[i] > peak ? s->forecasts[i] : peak;
     return (struct metric_value){
         .series = bytes_str(arena_printf(mem, "%.*sexpected", (int)(s->name.len - end.len),
                                          (const char *)s->name.data)),
@@ -86,18 +86,18 @@ static struct metric_value make_metric(const struct demand_series *s, struct are
         .unit = FIGURE_UNIT_COUNT};
 }
 
-static void drop_unseen(struct demand_watch *w)
+static void drop_inactive(struct demand_watch *w)
 {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < w->count; i++) {
-        if (w->items[i].seen)
+        if (w->items[i].active)
             w->items[kept++] = w->items[i];
         else
             free_series(&w->items[i]);
     }
     w->count = kept;
     for (uint32_t i = 0; i < kept; i++)
-        w->items[i].seen = false;
+        w->items[i].active = false;
 }
 
 uint32_t demand_watch_update(struct demand_watch *w, const struct history *h, uint64_t now_s,
@@ -112,10 +112,10 @@ uint32_t demand_watch_update(struct demand_watch *w, const struct history *h, ui
         if (s == NULL)
             continue;
         catch_up(s, h, source.column, now_s);
-        s->seen = s->model->step + 5 > now_s / MINUTE_S;
-        if (s->seen && s->model->values >= DEMAND_WATCH_LEAST)
+        s->active = s->model->step + 5 > now_s / MINUTE_S;
+        if (s->active && s->model->values_n >= DEMAND_WATCH_WARMUP)
             ret[n++] = make_metric(s, mem);
     }
-    drop_unseen(w);
+    drop_inactive(w);
     return n;
 }

@@ -16,7 +16,7 @@ static bool find_disk_free_column(const struct history *h, uint32_t *ret_column)
 }
 
 /* Returns the seconds until free space reaches 0, extrapolating the fitted slope from the last value. */
-static uint64_t full_in_s(const uint64_t *values, uint32_t steps, double step_s)
+static uint64_t estimate_seconds_left(const uint64_t *values, uint32_t steps, double step_s)
 {
     double n = 0, x = 0, y = 0, xx = 0, xy = 0, last = 0;
     for (uint32_t i = 0; i < steps; i++) {
@@ -36,19 +36,19 @@ static uint64_t full_in_s(const uint64_t *values, uint32_t steps, double step_s)
     return left_s < (double)DISK_TREND_MAX_S ? (uint64_t)left_s : DISK_TREND_MAX_S;
 }
 
-uint64_t disk_trend_full_in(struct disk_trend *t, const struct history *h, uint64_t now_s)
+uint64_t disk_trend_time_to_full(struct disk_trend *t, const struct history *h, uint64_t now_s)
 {
     uint64_t values[VALUES_MAX], left_s = METRIC_NONE;
     uint32_t column;
-    if (t->at_s != 0 && now_s >= t->at_s && now_s - t->at_s < DISK_TREND_EVERY_S)
-        return t->full_in;
+    if (t->computed_s != 0 && now_s >= t->computed_s && now_s - t->computed_s < DISK_TREND_EVERY_S)
+        return t->time_to_full_us;
     if (now_s > DISK_TREND_SPAN_S && find_disk_free_column(h, &column)) {
         struct window w =
             window_fit(h, now_s - DISK_TREND_SPAN_S, now_s, DISK_TREND_STEP_S, VALUES_MAX, now_s);
         window_read(h, &w, &column, 1, values);
-        left_s = full_in_s(values, w.steps, w.step_s);
+        left_s = estimate_seconds_left(values, w.steps, w.step_s);
     }
-    t->at_s = now_s;
-    t->full_in = left_s == METRIC_NONE ? METRIC_NONE : left_s * 1000000;
-    return t->full_in;
+    t->computed_s = now_s;
+    t->time_to_full_us = left_s == METRIC_NONE ? METRIC_NONE : left_s * 1000000;
+    return t->time_to_full_us;
 }

@@ -13,10 +13,10 @@
 #define DISK_TREND_MAX_S      (366ull * 24 * 3600) /* caps the result; also means "never" */
 
 struct disk_trend { /* caches the last result; start zeroed */
-    uint64_t at_s, full_in;
+    uint64_t computed_s, time_to_full_us;
 };
 
 /* Returns the time until the disk is full in microseconds, or METRIC_NONE if there are too few values. */
-uint64_t disk_trend_full_in(struct disk_trend *t, const struct history *h, uint64_t now_s);
+uint64_t disk_trend_time_to_full(struct disk_trend *t, const struct history *h, uint64_t now_s);
 
 #endif

@@ -5,8 +5,8 @@
 #include "metrics/store/window.h"
 #include <string.h>
 
-#define HOUR_MS 3600000
-#define LATE_MS 1000 /* maximum delay from the end of a step until it is recorded */
+#define HOUR_MS         3600000
+#define RECORD_DELAY_MS 1000 /* maximum delay from the end of a step until it is recorded */
 
 /* ---- selecting series ---- */
 
@@ -43,7 +43,7 @@ static uint32_t min_u32(uint32_t a, uint32_t b)
 static struct window query_window(const struct history *h, const struct get_history *q,
                                   int64_t wall_ms, uint32_t series_n)
 {
-    uint64_t recorded_s = (uint64_t)(wall_ms - LATE_MS) / 1000;
+    uint64_t recorded_s = (uint64_t)(wall_ms - RECORD_DELAY_MS) / 1000;
     uint64_t to_s = q->to_ms > 0 ? (uint64_t)q->to_ms / 1000 : recorded_s;
     uint64_t from_s = q->from_ms > 0          ? (uint64_t)q->from_ms / 1000
                       : to_s > HOUR_MS / 1000 ? to_s - HOUR_MS / 1000
@@ -95,27 +95,27 @@ static uint32_t encode_optional(uint32_t thousandths)
     return thousandths == SERIES_FORECAST_UNKNOWN ? 0 : thousandths + 1;
 }
 
-static const struct forecast *forecast_of(const struct series_forecast *o, uint64_t max,
-                                          int64_t wall_ms, struct arena *mem)
+static const struct forecast *convert_forecast(const struct series_forecast *src, uint64_t max,
+                                               int64_t wall_ms, struct arena *mem)
 {
     struct forecast *ret = arena_array(mem, 1, sizeof *ret);
     struct expected_minute *minutes = arena_array(mem, SERIES_FORECAST_HORIZONS, sizeof *minutes);
     uint64_t *hours = arena_array(mem, HOURS_AHEAD, sizeof *hours);
-    for (uint32_t i = 0; i < o->minutes_n; i++)
+    for (uint32_t i = 0; i < src->minutes_n; i++)
         minutes[i] = (struct expected_minute){.ahead_s = series_forecast_ahead_s[i],
-                                              .value = min_u64(o->minutes[i], max),
-                                              .high = min_u64(o->high[i], max)};
-    for (uint32_t i = 0; i < o->hours_n; i++)
-        hours[i] = min_u64(o->hours[i], max);
+                                              .value = min_u64(src->minutes[i], max),
+                                              .high = min_u64(src->high[i], max)};
+    for (uint32_t i = 0; i < src->hours_n; i++)
+        hours[i] = min_u64(src->hours[i], max);
     *ret = (struct forecast){.from_ms = wall_ms,
                              .minutes = minutes,
-                             .minutes_n = o->minutes_n,
-                             .hours_from_ms = (int64_t)o->hours_from_s * 1000,
+                             .minutes_n = src->minutes_n,
+                             .hours_from_ms = (int64_t)src->hours_from_s * 1000,
                              .hours = hours,
-                             .hours_n = o->hours_n,
-                             .error = encode_optional(o->error),
-                             .covered = encode_optional(o->covered),
-                             .hours_error = encode_optional(o->hours_error)};
+                             .hours_n = src->hours_n,
+                             .error = encode_optional(src->error),
+                             .covered = encode_optional(src->covered),
+                             .hours_error = encode_optional(src->hours_error)};
     return ret;
 }
 
@@ -126,7 +126,7 @@ static void add_forecasts(const struct history *h, const struct history_series *
     struct series_forecast *all = arena_array(mem, n, sizeof *all);
     series_forecast_read(h, columns, n, (uint64_t)wall_ms / 1000, all);
     for (uint32_t i = 0; i < n; i++)
-        series[i].forecast = forecast_of(&all[i], series_maximum(&found[i]), wall_ms, mem);
+        series[i].forecast = convert_forecast(&all[i], series_maximum(&found[i]), wall_ms, mem);
 }
 
 /* Sets `needs`, the estimated resource requirement, and `course`, the name of the usage pattern. */
@@ -134,15 +134,15 @@ static void add_needs(const struct history *h, const struct history_series *foun
                       int64_t wall_ms, struct history_values_series *series)
 {
     for (uint32_t i = 0; i < n; i++) {
-        uint64_t needs = needs_read(h, &found[i], (uint64_t)wall_ms / 1000);
+        uint64_t needs = needs_estimate(h, &found[i], (uint64_t)wall_ms / 1000);
         series[i].needs = needs == METRIC_NONE ? 0 : needs + 1;
         series[i].course = bytes_str(
             capacity_kind_name(needs_usage_pattern(h, &found[i], (uint64_t)wall_ms / 1000)));
     }
 }
 
-const char *history_answer(const struct history *h, const struct get_history *q, int64_t wall_ms,
-                           struct history_values *ret, struct arena *mem)
+const char *history_answer_query(const struct history *h, const struct get_history *q,
+                                 int64_t wall_ms, struct history_values *ret, struct arena *mem)
 {
     if (q->from_ms > 0 && (q->from_ms > wall_ms || (q->to_ms > 0 && q->from_ms > q->to_ms)))
         return "from is later than to, or is in the future by this host's clock";

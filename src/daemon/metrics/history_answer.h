@@ -15,7 +15,7 @@
 
 /* Returns NULL, or an error message for an invalid query. *ret points into `mem`. The caller sets its `node` and
  * `node_name`. */
-const char *history_answer(const struct history *h, const struct get_history *query,
-                           int64_t wall_ms, struct history_values *ret, struct arena *mem);
+const char *history_answer_query(const struct history *h, const struct get_history *query,
+                                 int64_t wall_ms, struct history_values *ret, struct arena *mem);
 
 #endif

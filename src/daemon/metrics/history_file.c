@@ -86,7 +86,7 @@ static int create_file(struct history_file *f, const char *path)
         unlink(path);
         return error;
     }
-    layout_make(f->memory, &history_shape);
+    layout_format(f->memory, &history_shape);
     return history_open(&f->content, f->memory, f->bytes) != 0 ? EIO : 0;
 }
 

@@ -22,10 +22,10 @@ static void add_point(struct point_writer *w, const char *series, enum figure_un
 
 /* Returns a counter's increase per second, or METRIC_NONE for the first sample. A counter that was reset counts from
  * 0. */
-static uint64_t update_rate(const struct point_writer *w, uint64_t *last, uint64_t now)
+static uint64_t update_rate(const struct point_writer *w, uint64_t *last, uint64_t total)
 {
-    uint64_t delta = now >= *last ? now - *last : now;
-    *last = now;
+    uint64_t delta = total >= *last ? total - *last : total;
+    *last = total;
     return w->elapsed_us > 0 ? delta * 1000000 / w->elapsed_us : METRIC_NONE;
 }
 
@@ -104,10 +104,10 @@ static void sample_daemon(struct point_writer *w, struct host_metrics *h)
 
 size_t host_metrics_sample(struct host_metrics *h, kith_time now_us, struct history_point *ret)
 {
-    struct point_writer w = {.points = ret,
-                             .elapsed_us = h->at_us > 0 ? (uint64_t)(now_us - h->at_us) : 0};
+    struct point_writer w = {
+        .points = ret, .elapsed_us = h->sampled_us > 0 ? (uint64_t)(now_us - h->sampled_us) : 0};
     struct event_sample sample = shell_host_sample(&h->sampler);
-    h->at_us = now_us;
+    h->sampled_us = now_us;
     add_point(&w, "host/cpu", FIGURE_UNIT_PERCENT,
               w.elapsed_us > 0 ? sample.cpu_permille * 100u : METRIC_NONE);
     add_point(&w, "host/memory", FIGURE_UNIT_PERCENT, sample.memory_permille * 100u);

@@ -13,7 +13,7 @@
 struct host_metrics { /* set `data` and zero the rest; the first sample has no rates */
     const char *data; /* a directory on the file system to measure */
     struct host_sampler sampler;
-    kith_time at_us; /* monotonic time of the previous sample */
+    kith_time sampled_us; /* monotonic time of the previous sample */
     uint64_t stalled_us[3], net_in, net_out, own_cpu_us;
 };
 

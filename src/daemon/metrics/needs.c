@@ -7,10 +7,10 @@
 
 #include <string.h>
 
-#define HOUR_S 3600u
-#define WEEK_S (7 * 24 * HOUR_S)
-#define FINE_S 300u
-#define STEPS  4096u
+#define HOUR_S      3600u
+#define WEEK_S      (7 * 24 * HOUR_S)
+#define FINE_STEP_S 300u
+#define STEPS_MAX   4096u
 
 static struct bytes last_component(struct bytes series)
 {
@@ -26,7 +26,8 @@ static uint64_t *read_values(const struct history *h, const struct history_serie
                              uint64_t span_s, uint32_t step_s, uint64_t now_s, uint32_t *ret_n)
 {
     uint64_t to_s = now_s / step_s * step_s;
-    struct window w = window_fit(h, to_s > span_s ? to_s - span_s : 0, to_s, step_s, STEPS, now_s);
+    struct window w =
+        window_fit(h, to_s > span_s ? to_s - span_s : 0, to_s, step_s, STEPS_MAX, now_s);
     uint64_t *ret = mem_alloc((w.steps + 1) * sizeof(*ret));
 
     window_read(h, &w, &source->column, 1, ret);
@@ -59,14 +60,15 @@ static void omit_starts(const struct history *h, const struct history_series *so
 
     if (!find_starting(h, source->name, &series))
         return;
-    uint64_t *starting = read_values(h, &series, WEEK_S, FINE_S, now_s, &n);
+    uint64_t *starting = read_values(h, &series, WEEK_S, FINE_STEP_S, now_s, &n);
 
     for (uint32_t i = 0; i < n; i++)
         used[i] = starting[i] == METRIC_NONE ? used[i] : METRIC_NONE;
     mem_free(starting);
 }
 
-uint64_t needs_read(const struct history *h, const struct history_series *source, uint64_t now_s)
+uint64_t needs_estimate(const struct history *h, const struct history_series *source,
+                        uint64_t now_s)
 {
     bool cpu = bytes_equal_str(last_component(source->name), "cpu");
     uint32_t n;
@@ -74,11 +76,11 @@ uint64_t needs_read(const struct history *h, const struct history_series *source
     if (!bytes_starts(source->name, bytes_str("instance/")) ||
         (!cpu && !bytes_equal_str(last_component(source->name), "memory")))
         return METRIC_NONE;
-    uint64_t *used = read_values(h, source, WEEK_S, FINE_S, now_s, &n);
+    uint64_t *used = read_values(h, source, WEEK_S, FINE_STEP_S, now_s, &n);
 
     if (cpu)
         omit_starts(h, source, now_s, used);
-    uint64_t ret = cpu ? capacity_cpu(used, n) : capacity_memory(used, n);
+    uint64_t ret = cpu ? capacity_estimate_cpu(used, n) : capacity_estimate_memory(used, n);
 
     mem_free(used);
     return ret;
@@ -120,7 +122,7 @@ static void compute_estimates(struct needs_watch *w, const struct history *h,
     w->items = arena_array(&w->mem, NEEDS_MAX, sizeof(*w->items));
     for (uint32_t at = 0; w->count < NEEDS_MAX && history_next(h, &at, &source);) {
         uint64_t value = is_wanted(patterns, w->patterns_n, source.name)
-                             ? needs_read(h, &source, now_s)
+                             ? needs_estimate(h, &source, now_s)
                              : METRIC_NONE;
         struct bytes metric = last_component(source.name);
 

@@ -17,7 +17,8 @@
 
 /* Returns the estimate in the series' unit. Returns METRIC_NONE for any other kind of series, or with less than a
  * day of data. */
-uint64_t needs_read(const struct history *h, const struct history_series *source, uint64_t now_s);
+uint64_t needs_estimate(const struct history *h, const struct history_series *source,
+                        uint64_t now_s);
 /* Classifies the series' usage pattern over the last three weeks. */
 enum capacity_kind needs_usage_pattern(const struct history *h, const struct history_series *source,
                                        uint64_t now_s);

@@ -23,17 +23,17 @@ struct recorder {
     zsock_t *pipe;
     struct host_metrics host;
     struct usage *usage;
-    uint64_t lookups;    /* the total at the previous step */
-    kith_time at_us;     /* monotonic time of the previous step */
-    kith_time next_us;   /* wall-clock end of the current step */
-    uint64_t step_end_s; /* last second of the step that awaits EFFECT_METRICS, or 0 */
-    bool limit_logged;   /* the warning about too many series */
-    unsigned steps;      /* since the file's pages were released */
+    uint64_t lookups;       /* the total at the previous step */
+    kith_time last_step_us; /* monotonic time of the previous step */
+    kith_time next_step_us; /* wall-clock end of the current step */
+    uint64_t step_end_s;    /* last second of the step that awaits EFFECT_METRICS, or 0 */
+    bool limit_logged;      /* the warning about too many series */
+    unsigned steps;         /* since the file's pages were released */
     struct history_point *points;
     size_t points_n;
     struct metric_usage *usages; /* like `points`, valid only while a step is recorded */
     uint32_t usages_n;
-    struct report *next; /* the next EVENT_MEASURE, with the latest values; may be NULL */
+    struct report *next_report; /* the next EVENT_MEASURE, with the latest values; may be NULL */
     struct disk_trend disk;
     struct anomaly_watch anomalies;
     struct demand_watch demand;
@@ -52,7 +52,7 @@ static void add_point(struct recorder *r, struct bytes series, enum figure_unit 
 
 static void add_lookups(struct recorder *r, kith_time elapsed_us)
 {
-    uint64_t all = r->config->lookups(r->config->arg);
+    uint64_t all = r->config->count_lookups(r->config->arg);
     uint64_t delta = all - r->lookups;
     r->lookups = all;
     add_point(r, bytes_str("kith/lookups"), FIGURE_UNIT_PER_SECOND,
@@ -115,8 +115,8 @@ static void prepare_measure_event(struct recorder *r, const struct effect_metric
                         (e->needs_n > 0 ? NEEDS_MAX : 0),
                     sizeof *metrics);
     uint64_t full_in =
-        disk_trend_full_in(&r->disk, history_file_content(r->config->file), r->step_end_s);
-    int64_t ends_s = r->config->certificate_ends_s();
+        disk_trend_time_to_full(&r->disk, history_file_content(r->config->file), r->step_end_s);
+    int64_t ends_s = r->config->cert_expiry_s();
     int64_t left_us = (ends_s - (int64_t)r->step_end_s) * KITH_SEC;
     for (; m->figures_n < r->points_n; m->figures_n++) {
         const struct history_point *p = &r->points[m->figures_n];
@@ -143,13 +143,14 @@ static void prepare_measure_event(struct recorder *r, const struct effect_metric
     for (; m->usages_n < r->usages_n; m->usages_n++)
         usages[m->usages_n] = r->usages[m->usages_n];
     m->usages = usages;
-    report_free(r->next);
-    r->next = next;
+    report_free(r->next_report);
+    r->next_report = next;
 }
 
 static void record_step(struct recorder *r, const struct effect_metrics *e)
 {
-    kith_time now_us = clock_now_us(), elapsed_us = r->at_us > 0 ? now_us - r->at_us : 0;
+    kith_time now_us = clock_now_us(),
+              elapsed_us = r->last_step_us > 0 ? now_us - r->last_step_us : 0;
     struct arena mem = {0};
     r->points = arena_array(&mem,
                             HOST_METRICS_MAX + 1 + BUS_SERIES_MAX +
@@ -174,7 +175,7 @@ static void record_step(struct recorder *r, const struct effect_metrics *e)
         log_line(LOG_WARN_, "the history is limited to %u series: %zu are not recorded",
                  (unsigned)history_shape.columns, refused);
     r->limit_logged = r->limit_logged || refused > 0;
-    r->at_us = now_us;
+    r->last_step_us = now_us;
     r->step_end_s = 0;
     arena_deinit(&mem);
 }
@@ -189,8 +190,8 @@ static const char *run_query(const struct recorder *r, struct bytes payload, str
     struct wire_error err;
     if (get_history_decode(&query, payload, mem, &err) != 0)
         return "the query is invalid";
-    const char *why = history_answer(history_file_content(r->config->file), &query,
-                                     clock_wall_us() / KITH_MS, &values, mem);
+    const char *why = history_answer_query(history_file_content(r->config->file), &query,
+                                           clock_wall_us() / KITH_MS, &values, mem);
     if (why != NULL)
         return why;
     values.node = r->config->node;
@@ -231,27 +232,27 @@ static void handle_job(struct recorder *r, struct job *j)
 static void schedule_next_step(struct recorder *r, kith_time wall_us)
 {
     const kith_time step_us = RECORDER_STEP_S * KITH_SEC;
-    r->next_us = (wall_us / step_us + 1) * step_us;
+    r->next_step_us = (wall_us / step_us + 1) * step_us;
 }
 
 static void request_metrics_if_due(struct recorder *r)
 {
     const kith_time step_us = RECORDER_STEP_S * KITH_SEC;
     kith_time wall_us = clock_wall_us();
-    if (wall_us < r->next_us && wall_us >= r->next_us - step_us)
+    if (wall_us < r->next_step_us && wall_us >= r->next_step_us - step_us)
         return;
     bool pending = r->step_end_s > 0; /* no response for a whole step, which leaves a gap */
     r->step_end_s = (uint64_t)(wall_us / step_us) * RECORDER_STEP_S - 1;
     schedule_next_step(r, wall_us);
     if (pending)
         return;
-    actor_msg_send(r->pipe, r->next != NULL ? r->next : report_new(EVENT_MEASURE));
-    r->next = NULL;
+    actor_msg_send(r->pipe, r->next_report != NULL ? r->next_report : report_new(EVENT_MEASURE));
+    r->next_report = NULL;
 }
 
 static int wait_ms(const struct recorder *r)
 {
-    kith_time left_us = r->next_us - clock_wall_us();
+    kith_time left_us = r->next_step_us - clock_wall_us();
     return left_us > 0 && left_us < RECORDER_STEP_S * KITH_SEC ? (int)(left_us / KITH_MS) + 1 : 1;
 }
 
@@ -262,8 +263,8 @@ static void run_actor(zsock_t *pipe, void *arg)
     struct history_point first[HOST_METRICS_MAX];
     bool end = false;
     r.usage = usage_new();
-    r.at_us = clock_now_us();
-    host_metrics_sample(&r.host, r.at_us, first); /* the baseline for rates */
+    r.last_step_us = clock_now_us();
+    host_metrics_sample(&r.host, r.last_step_us, first); /* the baseline for rates */
     schedule_next_step(&r, clock_wall_us());
     zsock_signal(pipe, 0);
     while (!end) {
@@ -278,7 +279,7 @@ static void run_actor(zsock_t *pipe, void *arg)
     anomaly_watch_deinit(&r.anomalies);
     needs_watch_deinit(&r.needs);
     demand_watch_deinit(&r.demand);
-    report_free(r.next);
+    report_free(r.next_report);
     actor_msg_send_exit(pipe);
 }
 

@@ -54,7 +54,7 @@ void usage_free(struct usage *u)
 static bool read_process(const struct usage *u, pid_t pid, struct proc_entry *ret)
 {
     char path[32], text[1024];
-    unsigned long long own, system, ended, ended_system, pages;
+    unsigned long long user, system, child_user, child_system, pages;
     int parent;
     snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -70,18 +70,18 @@ static bool read_process(const struct usage *u, pid_t pid, struct proc_entry *re
         sscanf(rest + 1,
                " %*c %d %*d %*d %*d %*d %*u %*u %*u %*u %*u %llu %llu %llu %llu %*d "
                "%*d %*d %*d %*u %*u %llu",
-               &parent, &own, &system, &ended, &ended_system, &pages) != 6)
+               &parent, &user, &system, &child_user, &child_system, &pages) != 6)
         return false;
     *ret = (struct proc_entry){.pid = pid,
                                .parent = parent,
                                .owner = OWNER_UNKNOWN,
-                               .ticks = own + system,
-                               .child_ticks = ended + ended_system,
+                               .ticks = user + system,
+                               .child_ticks = child_user + child_system,
                                .memory_bytes = pages * u->page_bytes};
     return true;
 }
 
-static int by_pid(const void *a, const void *b)
+static int compare_pids(const void *a, const void *b)
 {
     const struct proc_entry *x = a, *y = b;
     return x->pid < y->pid ? -1 : x->pid > y->pid;
@@ -90,7 +90,7 @@ static int by_pid(const void *a, const void *b)
 static struct proc_entry *find_by_pid(struct proc_entry *list, size_t n, pid_t pid)
 {
     struct proc_entry wanted = {.pid = pid};
-    return n > 0 ? bsearch(&wanted, list, n, sizeof *list, by_pid) : NULL;
+    return n > 0 ? bsearch(&wanted, list, n, sizeof *list, compare_pids) : NULL;
 }
 
 /* ---- all processes ---- */
@@ -140,21 +140,21 @@ static void scan_proc(struct usage *u, bool reread_all)
     if (dir != NULL)
         closedir(dir);
     if (n > 0)
-        qsort(list, n, sizeof *list, by_pid);
+        qsort(list, n, sizeof *list, compare_pids);
     mem_free(u->entries);
     u->entries = list;
     u->entries_n = n;
 }
 
-static uint32_t owner_of(const struct usage *u, struct proc_entry *s)
+static uint32_t find_owner(const struct usage *u, struct proc_entry *proc)
 {
-    for (int depth = 0; s != NULL && depth < DEPTH_MAX; depth++) {
+    for (int depth = 0; proc != NULL && depth < DEPTH_MAX; depth++) {
         for (uint32_t i = 0; i < u->roots_n; i++)
-            if (u->roots[i].pid != 0 && u->roots[i].pid == s->pid)
+            if (u->roots[i].pid != 0 && u->roots[i].pid == proc->pid)
                 return i;
-        if (s->owner != OWNER_UNKNOWN)
-            return s->owner;
-        s = find_by_pid(u->entries, u->entries_n, s->parent);
+        if (proc->owner != OWNER_UNKNOWN)
+            return proc->owner;
+        proc = find_by_pid(u->entries, u->entries_n, proc->parent);
     }
     return OWNER_NONE;
 }
@@ -163,14 +163,14 @@ static uint32_t owner_of(const struct usage *u, struct proc_entry *s)
 static void sum_by_instance(struct usage *u, struct usage_sum *ret, uint64_t *ticks)
 {
     for (size_t i = 0; i < u->entries_n; i++) {
-        struct proc_entry *s = &u->entries[i];
-        if (s->owner == OWNER_UNKNOWN)
-            s->owner = owner_of(u, s);
-        if (s->owner == OWNER_NONE)
+        struct proc_entry *proc = &u->entries[i];
+        if (proc->owner == OWNER_UNKNOWN)
+            proc->owner = find_owner(u, proc);
+        if (proc->owner == OWNER_NONE)
             continue;
-        bool is_root = u->roots[s->owner].pid == s->pid;
-        ticks[s->owner] += s->child_ticks + (is_root ? 0 : s->ticks);
-        ret[s->owner].memory_bytes += is_root ? 0 : s->memory_bytes;
+        bool is_root = u->roots[proc->owner].pid == proc->pid;
+        ticks[proc->owner] += proc->child_ticks + (is_root ? 0 : proc->ticks);
+        ret[proc->owner].memory_bytes += is_root ? 0 : proc->memory_bytes;
     }
 }
 

@@ -22,9 +22,9 @@ static void record_accept(int fd, const struct sockaddr_storage *peer)
         entries_at = (entries_at + 1) % ACCEPTED_MAX;
         entries_n--;
     }
-    struct accept_entry *n = &entries[(entries_at + entries_n++) % ACCEPTED_MAX];
-    n->fd = fd;
-    n->peer = *peer;
+    struct accept_entry *entry = &entries[(entries_at + entries_n++) % ACCEPTED_MAX];
+    entry->fd = fd;
+    entry->peer = *peer;
     pthread_mutex_unlock(&lock);
 }
 
@@ -59,11 +59,11 @@ bool accepted_take(int fd, char ret[ACCEPTED_TEXT])
     bool found = false;
     pthread_mutex_lock(&lock);
     for (size_t i = 0; i < entries_n && !found; i++) {
-        struct accept_entry *n = &entries[(entries_at + i) % ACCEPTED_MAX];
-        if (n->fd != fd)
+        struct accept_entry *entry = &entries[(entries_at + i) % ACCEPTED_MAX];
+        if (entry->fd != fd)
             continue;
-        found = print_address(&n->peer, ret);
-        n->fd = -1;
+        found = print_address(&entry->peer, ret);
+        entry->fd = -1;
         break;
     }
     while (entries_n > 0 && entries[entries_at].fd == -1) {

@@ -37,7 +37,7 @@ void dial_close(struct dial *d)
         zmq_socket_monitor(d->socket, /* endpoint= */ NULL, 0);
     sockets_close(&d->monitor);
     sockets_close(&d->socket);
-    d->up = d->greeted = false;
+    d->up = d->ws_ready = false;
     d->retry_at_us = 0;
     d->budget = 0;
 }
@@ -49,8 +49,8 @@ int dial_open(struct dial *d, const struct curve *keys, kith_time now_us)
     if (!keys->insecure && key32_is_zero(&keys->ring_public))
         return 0;
     int type = d->type == ZMQ_SUB && d->websocket ? ZMQ_XSUB : d->type;
-    d->socket = sockets_client(d->ctx, type, keys, bytes_of(d->id, d->id_len));
-    d->monitor = sockets_monitor(d->ctx, d->socket, EVENTS);
+    d->socket = sockets_new_client(d->ctx, type, keys, bytes_of(d->id, d->id_len));
+    d->monitor = sockets_new_monitor(d->ctx, d->socket, EVENTS);
     pollset_add(d->set, &d->item, d->socket, d->on_readable, d->arg);
     pollset_add(d->set, &d->monitor_item, d->monitor, d->on_event, d->arg);
     if (strchr(d->uri, '[') != NULL)
@@ -76,13 +76,13 @@ static void handle_connected(struct dial *d)
 {
     static const char all[] = {1}; /* a subscription with an empty prefix */
     d->up = true;
-    d->down = false;
+    d->down_reported = false;
     d->backoff_us = DIAL_BACKOFF_US;
     if (d->type == ZMQ_SUB && d->websocket)
         zmq_send(d->socket, all, sizeof all, ZMQ_DONTWAIT);
 }
 
-enum dial_event dial_watch(struct dial *d, kith_time now_us, const char **ret_why)
+enum dial_event dial_next_event(struct dial *d, kith_time now_us, const char **ret_why)
 {
     struct sockets_event e;
     while (d->monitor != NULL && sockets_monitor_read(d->monitor, &e)) {
@@ -91,8 +91,8 @@ enum dial_event dial_watch(struct dial *d, kith_time now_us, const char **ret_wh
                 sockets_keep_alive((int)e.value);
             continue;
         }
-        bool greeting = e.event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED && d->websocket && !d->greeted;
-        d->greeted = e.event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED && d->websocket;
+        bool greeting = e.event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED && d->websocket && !d->ws_ready;
+        d->ws_ready = e.event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED && d->websocket;
         if (greeting)
             continue;
         if (e.event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
@@ -102,14 +102,14 @@ enum dial_event dial_watch(struct dial *d, kith_time now_us, const char **ret_wh
         if (e.event == ZMQ_EVENT_DISCONNECTED || e.event == ZMQ_EVENT_CLOSED) {
             /* CLOSED means a failed connection attempt. The disconnect after a failed handshake is not reported as
              * DIAL_DOWN. */
-            bool went_down = d->up || (e.event == ZMQ_EVENT_CLOSED && !d->down);
+            bool went_down = d->up || (e.event == ZMQ_EVENT_CLOSED && !d->down_reported);
             d->up = false;
-            d->down = d->down || went_down;
+            d->down_reported = d->down_reported || went_down;
             if (!went_down)
                 continue;
             return DIAL_DOWN;
         }
-        *ret_why = sockets_failure(&e);
+        *ret_why = sockets_describe_failure(&e);
         if (e.event != ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL)
             retry_later(d, now_us);
         return DIAL_FAILED;

@@ -29,15 +29,15 @@ struct dial {
     char *uri;      /* owned */
     uint8_t id[64]; /* routing id, for a DEALER */
     size_t id_len;
-    void *socket, *monitor;  /* NULL while it waits for retry_at_us */
-    bool websocket, greeted; /* ws_ready: the WebSocket handshake is complete */
+    void *socket, *monitor;   /* NULL while it waits for retry_at_us */
+    bool websocket, ws_ready; /* ws_ready: the WebSocket handshake is complete */
     bool up;
-    bool down;             /* DIAL_DOWN was reported since it was last up */
+    bool down_reported;    /* DIAL_DOWN was reported since it was last up */
     kith_time retry_at_us; /* KITH_NEVER: nothing to retry */
     kith_time backoff_us;
     struct pollset_item item, monitor_item; /* in `set` while it is open */
     struct pollset *set;
-    pollset_callback *on_readable, *on_event; /* the second callback must call dial_watch() */
+    pollset_callback *on_readable, *on_event; /* the second callback must call dial_next_event() */
     void *arg;
     unsigned budget; /* frames that may still be taken this turn */
 };
@@ -68,6 +68,6 @@ enum dial_event {
 
 /* Returns the next event from the socket's monitor. For DIAL_FAILED, a failed handshake, *ret_why is a static
  * description, and the socket may have been closed. */
-enum dial_event dial_watch(struct dial *d, kith_time now_us, const char **ret_why);
+enum dial_event dial_next_event(struct dial *d, kith_time now_us, const char **ret_why);
 
 #endif

@@ -29,7 +29,7 @@ struct links_depth {
 };
 
 /* Called for each connection that failed. */
-typedef void links_refused(void *arg, const char *address, const char *why);
+typedef void links_refused_fn(void *arg, const char *address, const char *why);
 
 struct links_config {
     void *ctx;
@@ -38,36 +38,36 @@ struct links_config {
     uint64_t nonce;           /* random: makes routing ids unguessable and new at each start */
     const struct curve *keys; /* borrowed; call links_redial() after a change */
     struct traffic *traffic;  /* borrowed */
-    links_refused *refused;
+    links_refused_fn *refused;
     void *arg;
 };
 
 struct links;
 
 struct links *links_new(const struct links_config *c);
-void links_free(struct links *k);
+void links_free(struct links *ls);
 
-void links_send(struct links *k, const struct effect_send *send, kith_time now_us);
-void links_subscribe(struct links *k, const struct effect_subscribe *e, kith_time now_us);
-void links_redial(struct links *k); /* recreates all connections after a key change */
+void links_send(struct links *ls, const struct effect_send *send, kith_time now_us);
+void links_subscribe(struct links *ls, const struct effect_subscribe *e, kith_time now_us);
+void links_redial(struct links *ls); /* recreates all connections after a key change */
 
 /* Call after each wait. Opens the connections that are due, and sends queued frames. */
-void links_turn(struct links *k, kith_time now_us);
-kith_time links_deadline(const struct links *k);
-void links_expire(struct links *k, kith_time now_us); /* closes idle DEALERs */
+void links_process(struct links *ls, kith_time now_us);
+kith_time links_deadline(const struct links *ls);
+void links_expire(struct links *ls, kith_time now_us); /* closes idle DEALERs */
 
 /* These return the next frame of this turn: from a DEALER of the membership lane (if `member`) or of the other
  * lanes, or from a SUB. The frame is valid until the next receive. */
-bool links_receive(struct links *k, bool member, kith_time now_us, struct event_frame *ret);
-bool links_receive_subs(struct links *k, struct event_frame *ret);
+bool links_receive(struct links *ls, bool member, kith_time now_us, struct event_frame *ret);
+bool links_receive_subs(struct links *ls, struct event_frame *ret);
 
 /* The next connection that came up or went down; borrowed until the next call. */
-bool links_next_event(struct links *k, struct event_link *ret);
+bool links_next_event(struct links *ls, struct event_link *ret);
 
 /* True if no established connection has queued frames. */
-bool links_flush(struct links *k, kith_time now_us);
-void links_linger(struct links *k, int ms); /* sets ZMQ_LINGER on all DEALERs */
+bool links_flush(struct links *ls, kith_time now_us);
+void links_set_linger(struct links *ls, int ms); /* sets ZMQ_LINGER on all DEALERs */
 
-void links_depths(const struct links *k, struct links_depth ret[LINKS_LANES]);
+void links_depths(const struct links *ls, struct links_depth ret[LINKS_LANES]);
 
 #endif

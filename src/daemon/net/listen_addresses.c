@@ -29,7 +29,7 @@ static bool is_wildcard(const char *text)
 }
 
 /* ADDR[:PORT], with brackets around an IPv6 address that has a port. */
-static bool parse_host_port(struct base_address *w, char *text)
+static bool parse_host_port(struct base_address *base, char *text)
 {
     char *end = text[0] == '[' ? strchr(text, ']') : strrchr(text, ':');
     if (text[0] == '[' && end != NULL) {
@@ -44,32 +44,33 @@ static bool parse_host_port(struct base_address *w, char *text)
         if (*end != ':')
             return false;
         *end++ = '\0';
-        w->port = (unsigned)strtoul(end, &rest, 10);
+        base->port = (unsigned)strtoul(end, &rest, 10);
         if (*end == '\0' || *rest != '\0')
             return false;
     }
-    w->host = text;
-    return is_address(text) && w->port > 0 && w->port <= UINT16_MAX - PORT_OFFSET(PORT_CLIENT);
+    base->host = text;
+    return is_address(text) && base->port > 0 &&
+           base->port <= UINT16_MAX - PORT_OFFSET(PORT_CLIENT);
 }
 
-static bool parse_base_address(struct base_address *w, struct bytes given, uint16_t port_base,
+static bool parse_base_address(struct base_address *base, struct bytes given, uint16_t port_base,
                                struct arena *mem)
 {
     char *text = arena_str(mem, given);
-    *w = (struct base_address){.scheme = "tcp", .host = text, .port = port_base, .plain = true};
+    *base = (struct base_address){.scheme = "tcp", .host = text, .port = port_base, .plain = true};
     if (strstr(text, "://") == NULL)
         return is_address(text);
-    w->plain = false;
+    base->plain = false;
     if (strncmp(text, "tcp://", 6) == 0)
-        return parse_host_port(w, text + 6);
+        return parse_host_port(base, text + 6);
     if (strncmp(text, "ws://", 5) == 0) {
-        w->scheme = "ws";
-        w->port += PORT_OFFSET(PORT_WEBSOCKET);
-        return parse_host_port(w, text + 5);
+        base->scheme = "ws";
+        base->port += PORT_OFFSET(PORT_WEBSOCKET);
+        return parse_host_port(base, text + 5);
     }
-    w->scheme = "ipc";
-    w->host = text + 6;
-    return strncmp(text, "ipc:///", 7) == 0 && strlen(w->host) <= IPC_PATH_MAX;
+    base->scheme = "ipc";
+    base->host = text + 6;
+    return strncmp(text, "ipc:///", 7) == 0 && strlen(base->host) <= IPC_PATH_MAX;
 }
 
 static int report_bad_address(struct buf *why, const char *flag, struct bytes given)
@@ -83,13 +84,13 @@ static int report_bad_address(struct buf *why, const char *flag, struct bytes gi
 }
 
 /* Resolves "auto", which is for containers that get a new address at each start. */
-static int resolve_auto(struct bytes *ret, const char *flag, const struct listen_options *t,
+static int resolve_auto(struct bytes *ret, const char *flag, const struct listen_options *opts,
                         struct arena *mem, struct buf *why)
 {
     char *all;
-    const char *own = own_addr_only(mem, &all);
-    if (own == NULL && all[0] != '\0' && t->seeds_n > 0)
-        own = own_addr_towards(mem, t->seeds[0]);
+    const char *own = own_addr_find_single(mem, &all);
+    if (own == NULL && all[0] != '\0' && opts->seeds_n > 0)
+        own = own_addr_towards(mem, opts->seeds[0]);
     if (own == NULL) {
         buf_printf(why,
                    all[0] != '\0'
@@ -104,32 +105,33 @@ static int resolve_auto(struct bytes *ret, const char *flag, const struct listen
 }
 
 static int parse_flag_values(struct base_address bases[LISTEN_ADDRESSES_MAX], const char *flag,
-                             const struct bytes *given, uint32_t n, const struct listen_options *t,
-                             struct arena *mem, struct buf *why)
+                             const struct bytes *given, uint32_t n,
+                             const struct listen_options *opts, struct arena *mem, struct buf *why)
 {
     if (n > LISTEN_ADDRESSES_MAX) {
         buf_printf(why, "%s: at most %d addresses\n", flag, LISTEN_ADDRESSES_MAX);
         return 1;
     }
     for (uint32_t i = 0; i < n; i++) {
-        struct bytes one = given[i];
-        if (bytes_equal(one, bytes_str("auto")) && resolve_auto(&one, flag, t, mem, why) != 0)
+        struct bytes value = given[i];
+        if (bytes_equal(value, bytes_str("auto")) &&
+            resolve_auto(&value, flag, opts, mem, why) != 0)
             return 1;
-        if (!parse_base_address(&bases[i], one, t->port_base, mem))
-            return report_bad_address(why, flag, one);
+        if (!parse_base_address(&bases[i], value, opts->port_base, mem))
+            return report_bad_address(why, flag, value);
     }
     return 0;
 }
 
-static bool has_address(const struct base_address *w)
+static bool has_ip_address(const struct base_address *base)
 {
-    return strcmp(w->scheme, "ipc") != 0;
+    return strcmp(base->scheme, "ipc") != 0;
 }
 
 static const char *first_address(const struct base_address *bases, size_t n, const char *fallback)
 {
     for (size_t i = 0; i < n; i++)
-        if (has_address(&bases[i]))
+        if (has_ip_address(&bases[i]))
             return bases[i].host;
     return fallback;
 }
@@ -140,42 +142,44 @@ static const char *address_at_offset(const struct base_address *bases, size_t n,
                                      struct arena *mem)
 {
     for (size_t i = 0; i < n; i++) {
-        const struct base_address *w = &bases[i];
-        unsigned ws = strcmp(w->scheme, "ws") == 0 && w->port > PORT_OFFSET(PORT_WEBSOCKET)
+        const struct base_address *base = &bases[i];
+        unsigned ws = strcmp(base->scheme, "ws") == 0 && base->port > PORT_OFFSET(PORT_WEBSOCKET)
                           ? PORT_OFFSET(PORT_WEBSOCKET)
                           : 0;
-        if (has_address(w))
-            return arena_printf(mem, strchr(w->host, ':') != NULL ? "[%s]:%u" : "%s:%u", w->host,
-                                w->port - ws + offset);
+        if (has_ip_address(base))
+            return arena_printf(mem, strchr(base->host, ':') != NULL ? "[%s]:%u" : "%s:%u",
+                                base->host, base->port - ws + offset);
     }
     return NULL;
 }
 
-static void add_base_uri(struct listen_list *list, const struct base_address *w, struct arena *mem)
+static void add_base_uri(struct listen_list *list, const struct base_address *base,
+                         struct arena *mem)
 {
-    bool ipv6 = strchr(w->host, ':') != NULL;
-    list->bases[list->n++] = !has_address(w) ? arena_printf(mem, "ipc://%s", w->host)
-                             : ipv6 ? arena_printf(mem, "%s://[%s]:%u", w->scheme, w->host, w->port)
-                                    : arena_printf(mem, "%s://%s:%u", w->scheme, w->host, w->port);
+    bool ipv6 = strchr(base->host, ':') != NULL;
+    list->bases[list->n++] =
+        !has_ip_address(base) ? arena_printf(mem, "ipc://%s", base->host)
+        : ipv6 ? arena_printf(mem, "%s://[%s]:%u", base->scheme, base->host, base->port)
+               : arena_printf(mem, "%s://%s:%u", base->scheme, base->host, base->port);
 }
 
-static int check_wildcards(const struct listen_addresses *r, const struct base_address *advertised,
-                           size_t n, struct buf *why)
+static int check_wildcards(const struct listen_addresses *addrs,
+                           const struct base_address *advertised, size_t n, struct buf *why)
 {
     for (size_t i = 0; i < n; i++) {
-        if (!has_address(&advertised[i]) || !is_wildcard(advertised[i].host))
+        if (!has_ip_address(&advertised[i]) || !is_wildcard(advertised[i].host))
             continue;
         buf_printf(why,
                    "--bind %s: use --advertise to give the address at which other hosts "
                    "reach this one\n",
-                   r->bind);
+                   addrs->bind);
         return 1;
     }
     return 0;
 }
 
-int listen_addresses_read(struct listen_addresses *ret, const struct listen_options *options,
-                          struct arena *mem, struct buf *why)
+int listen_addresses_parse(struct listen_addresses *ret, const struct listen_options *options,
+                           struct arena *mem, struct buf *why)
 {
     static const struct bytes loopback = {(const uint8_t *)"127.0.0.1", 9};
     const struct bytes *given_binds = options->binds_n > 0 ? options->binds : &loopback;
@@ -195,7 +199,7 @@ int listen_addresses_read(struct listen_addresses *ret, const struct listen_opti
         n = binds_n;
         memcpy(advertised, binds, sizeof advertised);
         for (size_t i = 0; host != NULL && i < n; i++)
-            advertised[i].host = has_address(&advertised[i]) ? host : advertised[i].host;
+            advertised[i].host = has_ip_address(&advertised[i]) ? host : advertised[i].host;
     }
     ret->advertise = first_address(advertised, n, ret->bind);
     for (size_t i = 0; i < binds_n; i++)

@@ -39,7 +39,7 @@ struct listen_addresses {
 };
 
 /* Returns 0, or 1 with the error in *why. Strings are allocated in `mem`. */
-int listen_addresses_read(struct listen_addresses *ret, const struct listen_options *options,
-                          struct arena *mem, struct buf *why);
+int listen_addresses_parse(struct listen_addresses *ret, const struct listen_options *options,
+                           struct arena *mem, struct buf *why);
 
 #endif

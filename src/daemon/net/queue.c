@@ -5,7 +5,7 @@
 
 struct queue_frame {
     struct queue_frame *next;
-    kith_time at_us;
+    kith_time queued_us;
     size_t len;
     uint8_t data[];
 };
@@ -51,7 +51,7 @@ void queue_deinit(struct queue *q)
 void queue_push(struct queue *q, struct bytes frame, kith_time now_us)
 {
     struct queue_frame *f = mem_alloc(sizeof *f + frame.len);
-    f->at_us = now_us;
+    f->queued_us = now_us;
     f->len = frame.len;
     if (frame.len > 0)
         memcpy(f->data, frame.data, frame.len);
@@ -70,7 +70,7 @@ void queue_push(struct queue *q, struct bytes frame, kith_time now_us)
 
 bool queue_peek(struct queue *q, struct bytes *ret, kith_time now_us)
 {
-    while (q->head != NULL && now_us - q->head->at_us > q->limits.age_us) {
+    while (q->head != NULL && now_us - q->head->queued_us > q->limits.age_us) {
         drop_head(q);
         q->dropped_stale++;
     }
@@ -86,7 +86,7 @@ void queue_pop(struct queue *q)
     drop_head(q);
 }
 
-bool queue_empty(const struct queue *q)
+bool queue_is_empty(const struct queue *q)
 {
     return q->head == NULL;
 }

@@ -31,6 +31,6 @@ void queue_deinit(struct queue *q);
 void queue_push(struct queue *q, struct bytes frame, kith_time now_us); /* copies */
 bool queue_peek(struct queue *q, struct bytes *ret, kith_time now_us);  /* drops stale ones first */
 void queue_pop(struct queue *q); /* removes the peeked frame */
-bool queue_empty(const struct queue *q);
+bool queue_is_empty(const struct queue *q);
 
 #endif

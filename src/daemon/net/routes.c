@@ -42,36 +42,36 @@ struct routes *routes_new(void)
     return mem_alloc(sizeof(struct routes));
 }
 
-static void unlink_lru(struct routes *r, struct route *x)
+static void unlink_lru(struct routes *r, struct route *route)
 {
-    if (x->older != NULL)
-        x->older->newer = x->newer;
+    if (route->older != NULL)
+        route->older->newer = route->newer;
     else
-        r->oldest = x->newer;
-    if (x->newer != NULL)
-        x->newer->older = x->older;
+        r->oldest = route->newer;
+    if (route->newer != NULL)
+        route->newer->older = route->older;
     else
-        r->newest = x->older;
-    x->older = x->newer = NULL;
+        r->newest = route->older;
+    route->older = route->newer = NULL;
 }
 
-static void link_newest(struct routes *r, struct route *x)
+static void link_newest(struct routes *r, struct route *route)
 {
-    x->older = r->newest;
+    route->older = r->newest;
     if (r->newest != NULL)
-        r->newest->newer = x;
+        r->newest->newer = route;
     else
-        r->oldest = x;
-    r->newest = x;
+        r->oldest = route;
+    r->newest = route;
 }
 
-static void remove_route(struct routes *r, struct route *x)
+static void remove_route(struct routes *r, struct route *route)
 {
-    unlink_lru(r, x);
-    TREE_REMOVE(number_tree, &r->by_number, x);
-    TREE_REMOVE(id_tree, &r->by_id, x);
+    unlink_lru(r, route);
+    TREE_REMOVE(number_tree, &r->by_number, route);
+    TREE_REMOVE(id_tree, &r->by_id, route);
     r->count--;
-    mem_free(x);
+    mem_free(route);
 }
 
 void routes_free(struct routes *r)
@@ -88,38 +88,38 @@ static struct route *add_route(struct routes *r, uint32_t socket, struct bytes i
     assert(id.len <= ROUTES_ID_MAX);
     if (r->count >= ROUTES_MAX)
         remove_route(r, r->oldest);
-    struct route *x = mem_alloc(sizeof *x + id.len);
-    memcpy(x + 1, id.data, id.len);
-    x->number = ++r->last_number;
-    x->socket = socket;
-    x->id = bytes_of(x + 1, id.len);
-    TREE_INSERT(number_tree, &r->by_number, x);
-    TREE_INSERT(id_tree, &r->by_id, x);
+    struct route *route = mem_alloc(sizeof *route + id.len);
+    memcpy(route + 1, id.data, id.len);
+    route->number = ++r->last_number;
+    route->socket = socket;
+    route->id = bytes_of(route + 1, id.len);
+    TREE_INSERT(number_tree, &r->by_number, route);
+    TREE_INSERT(id_tree, &r->by_id, route);
     r->count++;
-    return x;
+    return route;
 }
 
-uint64_t routes_number(struct routes *r, uint32_t socket, struct bytes id, kith_time now_us)
+uint64_t routes_get_or_add(struct routes *r, uint32_t socket, struct bytes id, kith_time now_us)
 {
     struct route key = {.socket = socket, .id = id};
-    struct route *x = TREE_FIND(id_tree, &r->by_id, &key);
-    if (x == NULL)
-        x = add_route(r, socket, id);
+    struct route *route = TREE_FIND(id_tree, &r->by_id, &key);
+    if (route == NULL)
+        route = add_route(r, socket, id);
     else
-        unlink_lru(r, x);
-    x->used_us = now_us;
-    link_newest(r, x);
-    return x->number;
+        unlink_lru(r, route);
+    route->used_us = now_us;
+    link_newest(r, route);
+    return route->number;
 }
 
 bool routes_find(struct routes *r, uint64_t number, uint32_t *ret_socket, struct bytes *ret_id)
 {
     struct route key = {.number = number};
-    struct route *x = TREE_FIND(number_tree, &r->by_number, &key);
-    if (x == NULL)
+    struct route *route = TREE_FIND(number_tree, &r->by_number, &key);
+    if (route == NULL)
         return false;
-    *ret_socket = x->socket;
-    *ret_id = x->id;
+    *ret_socket = route->socket;
+    *ret_id = route->id;
     return true;
 }
 

@@ -18,7 +18,7 @@ struct routes *routes_new(void);
 void routes_free(struct routes *r);
 
 /* Returns the connection's route number, never 0, and creates it if necessary. `socket` identifies the ROUTER. */
-uint64_t routes_number(struct routes *r, uint32_t socket, struct bytes id, kith_time now_us);
+uint64_t routes_get_or_add(struct routes *r, uint32_t socket, struct bytes id, kith_time now_us);
 
 /* Returns false if the route is unknown or was evicted. *ret_id is valid until the next call. */
 bool routes_find(struct routes *r, uint64_t number, uint32_t *ret_socket, struct bytes *ret_id);

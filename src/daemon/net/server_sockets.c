@@ -23,9 +23,9 @@ struct socket_client {
 static const char unknown[] = "an unknown address";
 static const char not_zeromq[] = "sent something that is not ZeroMQ, or nothing";
 
-void server_sockets_close(struct server_sockets *d, enum socket_role which)
+void server_sockets_close(struct server_sockets *ss, enum socket_role which)
 {
-    struct server_socket *s = &d->by_role[which];
+    struct server_socket *s = &ss->by_role[which];
     pollset_remove(&s->item);
     pollset_remove(&s->monitor_item);
     if (s->socket != NULL)
@@ -35,18 +35,18 @@ void server_sockets_close(struct server_sockets *d, enum socket_role which)
     s->budget = 0;
 }
 
-void server_sockets_init(struct server_sockets *d, void *ctx, struct pollset *set)
+void server_sockets_init(struct server_sockets *ss, void *ctx, struct pollset *set)
 {
-    *d = (struct server_sockets){.ctx = ctx, .set = set};
+    *ss = (struct server_sockets){.ctx = ctx, .set = set};
 }
 
-void server_sockets_deinit(struct server_sockets *d)
+void server_sockets_deinit(struct server_sockets *ss)
 {
     for (size_t i = 0; i < SERVER_SOCKETS_COUNT; i++)
-        server_sockets_close(d, (enum socket_role)i);
-    mem_free(d->clients);
-    d->clients = NULL;
-    d->clients_n = 0;
+        server_sockets_close(ss, (enum socket_role)i);
+    mem_free(ss->clients);
+    ss->clients = NULL;
+    ss->clients_n = 0;
 }
 
 void server_sockets_endpoint(char *out, size_t size, const char *base, enum socket_role which)
@@ -69,13 +69,14 @@ void server_sockets_endpoint(char *out, size_t size, const char *base, enum sock
                  strtoul(port + 1, NULL, 10) + offsets[which]);
 }
 
-static void *make_socket(struct server_sockets *d, enum socket_role which, const struct curve *keys)
+static void *make_socket(struct server_sockets *ss, enum socket_role which,
+                         const struct curve *keys)
 {
     if (which == SOCKET_LOCAL)
-        return sockets_server(d->ctx, ZMQ_ROUTER, keys, /* domain= */ NULL);
+        return sockets_new_server(ss->ctx, ZMQ_ROUTER, keys, /* domain= */ NULL);
     if (which == SOCKET_SUB)
-        return sockets_server(d->ctx, ZMQ_PUB, keys, ZAP_PUB);
-    void *socket = sockets_server(d->ctx, ZMQ_ROUTER, keys, ZAP_ROUTER);
+        return sockets_new_server(ss->ctx, ZMQ_PUB, keys, ZAP_PUB);
+    void *socket = sockets_new_server(ss->ctx, ZMQ_ROUTER, keys, ZAP_ROUTER);
     if (which == SOCKET_PROBE || which == SOCKET_GATEWAY) {
         int64_t max = which == SOCKET_PROBE ? SOCKETS_MAX_PROBE_BYTES : SOCKETS_MAX_GATEWAY_BYTES;
         zmq_setsockopt(socket, ZMQ_MAXMSGSIZE, &max, sizeof max);
@@ -91,83 +92,83 @@ static int bind_endpoint(struct server_socket *s, enum socket_role which, const 
     return zmq_bind(s->socket, s->uri) < 0;
 }
 
-int server_sockets_bind(struct server_sockets *d, enum socket_role which, const char *const *bases,
+int server_sockets_bind(struct server_sockets *ss, enum socket_role which, const char *const *bases,
                         size_t bases_n, const struct curve *keys)
 {
-    struct server_socket *s = &d->by_role[which];
-    server_sockets_close(d, which);
-    s->socket = make_socket(d, which, keys);
+    struct server_socket *s = &ss->by_role[which];
+    server_sockets_close(ss, which);
+    s->socket = make_socket(ss, which, keys);
     s->websocket = false;
     for (size_t i = 0; i < bases_n; i++) {
         s->websocket = s->websocket || strncmp(bases[i], "ws://", 5) == 0;
         if (bind_endpoint(s, which, bases[i]) == 0)
             continue;
         int why = errno;
-        server_sockets_close(d, which);
+        server_sockets_close(ss, which);
         errno = why;
         return 1;
     }
-    s->monitor = sockets_monitor(d->ctx, s->socket, EVENTS);
+    s->monitor = sockets_new_monitor(ss->ctx, s->socket, EVENTS);
     if (which != SOCKET_SUB) /* a PUB receives no frames */
-        pollset_add(d->set, &s->item, s->socket, /* on_ready= */ NULL, /* arg= */ NULL);
-    pollset_add(d->set, &s->monitor_item, s->monitor, /* on_ready= */ NULL, /* arg= */ NULL);
+        pollset_add(ss->set, &s->item, s->socket, /* on_ready= */ NULL, /* arg= */ NULL);
+    pollset_add(ss->set, &s->monitor_item, s->monitor, /* on_ready= */ NULL, /* arg= */ NULL);
     return 0;
 }
 
-static struct socket_client *client_by_fd(struct server_sockets *d, uint32_t fd)
+static struct socket_client *client_by_fd(struct server_sockets *ss, uint32_t fd)
 {
     if (fd >= DESCRIPTORS_MAX)
         return NULL;
-    if (fd >= d->clients_n) {
+    if (fd >= ss->clients_n) {
         size_t count = (size_t)fd + 64;
-        d->clients = mem_grow(d->clients, count, sizeof *d->clients);
-        memset(d->clients + d->clients_n, 0, (count - d->clients_n) * sizeof *d->clients);
-        d->clients_n = count;
+        ss->clients = mem_grow(ss->clients, count, sizeof *ss->clients);
+        memset(ss->clients + ss->clients_n, 0, (count - ss->clients_n) * sizeof *ss->clients);
+        ss->clients_n = count;
     }
-    return &d->clients[fd];
+    return &ss->clients[fd];
 }
 
-static void handle_accept(struct server_sockets *d, const struct server_socket *s, uint32_t fd)
+static void handle_accept(struct server_sockets *ss, const struct server_socket *s, uint32_t fd)
 {
-    struct socket_client *v = client_by_fd(d, fd);
+    struct socket_client *client = client_by_fd(ss, fd);
     if (s->websocket)
         sockets_keep_alive((int)fd);
-    if (v == NULL)
+    if (client == NULL)
         return;
-    *v = (struct socket_client){.handshakes = s->handshakes};
-    if (!accepted_take((int)fd, v->address))
-        v->address[0] = '\0';
+    *client = (struct socket_client){.handshakes = s->handshakes};
+    if (!accepted_take((int)fd, client->address))
+        client->address[0] = '\0';
 }
 
 /* Returns the handshake error of a connection that closed, or NULL. Failure events have no descriptor, but libzmq's
  * I/O thread reports the disconnect of the same connection right after them. A client that does not speak ZeroMQ
  * causes no failure event; it is recognized because no handshake has succeeded on this socket since it was accepted. */
-static const char *take_disconnect_reason(struct server_sockets *d, const struct server_socket *s,
-                                          const struct socket_client *v)
+static const char *take_disconnect_reason(struct server_sockets *ss, const struct server_socket *s,
+                                          const struct socket_client *client)
 {
-    const char *why = d->failure;
-    d->failure = NULL;
-    if (why == NULL && v != NULL && v->handshakes == s->handshakes)
+    const char *why = ss->failure;
+    ss->failure = NULL;
+    if (why == NULL && client != NULL && client->handshakes == s->handshakes)
         why = not_zeromq;
     return why;
 }
 
-bool server_sockets_watch(struct server_sockets *d, enum socket_role which,
-                          const char **ret_address, const char **ret_why)
+bool server_sockets_next_failure(struct server_sockets *ss, enum socket_role which,
+                                 const char **ret_address, const char **ret_why)
 {
-    struct server_socket *s = &d->by_role[which];
+    struct server_socket *s = &ss->by_role[which];
     struct sockets_event e;
     while (s->monitor != NULL && sockets_monitor_read(s->monitor, &e)) {
         if (e.event == ZMQ_EVENT_ACCEPTED) {
-            handle_accept(d, s, e.value);
+            handle_accept(ss, s, e.value);
         } else if (e.event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
             s->handshakes++;
         } else if (e.event != ZMQ_EVENT_DISCONNECTED) {
-            d->failure = sockets_failure(&e);
+            ss->failure = sockets_describe_failure(&e);
         } else {
-            struct socket_client *v = client_by_fd(d, e.value);
-            *ret_why = take_disconnect_reason(d, s, v);
-            *ret_address = v != NULL && v->address[0] != '\0' ? v->address : unknown;
+            struct socket_client *client = client_by_fd(ss, e.value);
+            *ret_why = take_disconnect_reason(ss, s, client);
+            *ret_address = client != NULL && client->address[0] != '\0' ? client->address : unknown;
             if (*ret_why != NULL)
                 return true;
         }

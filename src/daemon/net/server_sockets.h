@@ -34,19 +34,19 @@ struct server_sockets {
 };
 
 /* The struct must not move afterwards. Its sockets are in `set` while they are open. */
-void server_sockets_init(struct server_sockets *d, void *ctx, struct pollset *set);
-void server_sockets_deinit(struct server_sockets *d);
+void server_sockets_init(struct server_sockets *ss, void *ctx, struct pollset *set);
+void server_sockets_deinit(struct server_sockets *ss);
 
 /* Binds the socket to its endpoint for each base URI; for SOCKET_LOCAL, the bases are the endpoints. Returns 0, or 1
  * with errno set. The socket is then closed, and ss->by_role[which].uri is the endpoint that failed. */
-int server_sockets_bind(struct server_sockets *d, enum socket_role which, const char *const *bases,
+int server_sockets_bind(struct server_sockets *ss, enum socket_role which, const char *const *bases,
                         size_t bases_n, const struct curve *keys);
 
-void server_sockets_close(struct server_sockets *d, enum socket_role which);
+void server_sockets_close(struct server_sockets *ss, enum socket_role which);
 
 /* Returns the socket's next failed handshake, or false if there is none. The address may be "an unknown address". */
-bool server_sockets_watch(struct server_sockets *d, enum socket_role which,
-                          const char **ret_address, const char **ret_why);
+bool server_sockets_next_failure(struct server_sockets *ss, enum socket_role which,
+                                 const char **ret_address, const char **ret_why);
 
 /* Derives a socket's endpoint from a base URI. For tcp://HOST:PORT and ws://HOST:PORT, it adds the socket's offset
  * to PORT, which is the probe port. For ipc://PATH, it appends the socket's name. */

@@ -61,7 +61,7 @@ static void set_common(void *socket)
     assert(rc == 0);
 }
 
-void *sockets_client(void *ctx, int type, const struct curve *keys, struct bytes id)
+void *sockets_new_client(void *ctx, int type, const struct curve *keys, struct bytes id)
 {
     void *socket = open_socket(ctx, type);
     set_common(socket);
@@ -89,7 +89,7 @@ void *sockets_client(void *ctx, int type, const struct curve *keys, struct bytes
     return socket;
 }
 
-void *sockets_server(void *ctx, int type, const struct curve *keys, const char *domain)
+void *sockets_new_server(void *ctx, int type, const struct curve *keys, const char *domain)
 {
     void *socket = open_socket(ctx, type);
     set_common(socket);
@@ -120,7 +120,7 @@ void sockets_close(void **socket)
     *socket = NULL;
 }
 
-void *sockets_monitor(void *ctx, void *socket, int events)
+void *sockets_new_monitor(void *ctx, void *socket, int events)
 {
     /* The endpoint name only has to be unique. */
     static atomic_ulong count;
@@ -150,7 +150,7 @@ bool sockets_monitor_read(void *monitor, struct sockets_event *ret)
     return zmq_recv(monitor, endpoint, sizeof endpoint, ZMQ_DONTWAIT) >= 0;
 }
 
-const char *sockets_failure(const struct sockets_event *e)
+const char *sockets_describe_failure(const struct sockets_event *e)
 {
     if (e->event == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH)
         return "key is not admitted";

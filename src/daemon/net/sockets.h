@@ -38,11 +38,11 @@ struct curve {
 };
 
 /* An unconnected DEALER, SUB or XSUB; never NULL. id may be empty. Needs ring_public unless insecure. */
-void *sockets_client(void *ctx, int type, const struct curve *keys, struct bytes id);
+void *sockets_new_client(void *ctx, int type, const struct curve *keys, struct bytes id);
 
 /* Returns an unbound ROUTER or PUB; never NULL. `domain` is its ZAP domain, or NULL for a socket without CURVE
  * (ipc). */
-void *sockets_server(void *ctx, int type, const struct curve *keys, const char *domain);
+void *sockets_new_server(void *ctx, int type, const struct curve *keys, const char *domain);
 
 void sockets_set(void *socket, int option, int value);
 /* Applies the keepalive settings to one connection. libzmq 4.3.4 does so only for tcp://, not for ws://. */
@@ -56,10 +56,10 @@ struct sockets_event {
 
 /* Returns a monitor for a socket's connection events. Its queue is unbounded: on a full queue, libzmq's thread would
  * block while holding a lock that is needed to close the socket. */
-void *sockets_monitor(void *ctx, void *socket, int events);
+void *sockets_new_monitor(void *ctx, void *socket, int events);
 bool sockets_monitor_read(void *monitor, struct sockets_event *ret);
 
 /* Describes a ZMQ_EVENT_HANDSHAKE_FAILED_* event with a static string, such as "wrong ring key". */
-const char *sockets_failure(const struct sockets_event *e);
+const char *sockets_describe_failure(const struct sockets_event *e);
 
 #endif

@@ -15,13 +15,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#define TICK_US     (1 * KITH_SEC)  /* interval for expiring idle connections and routes */
-#define TICK_LATE   (1 * KITH_SEC)  /* allowed delay if nothing else wakes the thread */
-#define REBIND_US   (50 * KITH_MS)  /* retry delay; a closed socket's port is soon free */
-#define GATEWAY_US  (5 * KITH_SEC)  /* retry delay if the gateway's port is in use */
-#define REVOKE_US   (500 * KITH_MS) /* lets published frames, including the revocation, be sent */
-#define QUIET_US    (3 * KITH_SEC)  /* mutes handshake errors while a new ring key spreads */
-#define EXIT_LINGER 200             /* ms for libzmq to send its remaining frames */
+#define TICK_US          (1 * KITH_SEC) /* interval for expiring idle connections and routes */
+#define TICK_SLACK_US    (1 * KITH_SEC) /* allowed delay if nothing else wakes the thread */
+#define REBIND_US        (50 * KITH_MS) /* retry delay; a closed socket's port is soon free */
+#define GATEWAY_RETRY_US (5 * KITH_SEC) /* retry delay if the gateway's port is in use */
+#define REVOKE_DELAY_US                                                                            \
+    (500 * KITH_MS)                /* lets published frames, including the revocation, be sent */
+#define QUIET_US    (3 * KITH_SEC) /* mutes handshake errors while a new ring key spreads */
+#define EXIT_LINGER 200            /* ms for libzmq to send its remaining frames */
 
 struct transport {
     void *ctx;
@@ -39,7 +40,7 @@ struct transport {
     struct routes *routes;
     struct log_throttle *throttle;
     struct bypass bypass;
-    kith_time tick_us, rebind_us, quiet_us;
+    kith_time tick_us, rebind_us, quiet_until_us;
     unsigned rebinds; /* bit set of the socket roles to rebind at rebind_us */
     uint64_t dropped_replies, refused;
 };
@@ -52,7 +53,8 @@ static void on_refused(void *arg, const char *address, const char *why)
     uint64_t suppressed;
     kith_time now_us = clock_now_us();
     t->refused++;
-    if (now_us < t->quiet_us || !log_throttle_allow(t->throttle, address, why, now_us, &suppressed))
+    if (now_us < t->quiet_until_us ||
+        !log_throttle_allow(t->throttle, address, why, now_us, &suppressed))
         return;
     if (suppressed == 0)
         log_line(LOG_WARN_, "no connection with %s: %s", address, why);
@@ -163,7 +165,7 @@ static void bind_gateway(struct transport *t, kith_time now_us)
         log_line(LOG_WARN_, "cannot accept bridges: cannot bind %s: %s",
                  t->sockets.by_role[SOCKET_GATEWAY].uri, zmq_strerror(errno));
     t->gateway_error_logged = true;
-    rebind_at(t, 1u << SOCKET_GATEWAY, now_us + GATEWAY_US);
+    rebind_at(t, 1u << SOCKET_GATEWAY, now_us + GATEWAY_RETRY_US);
 }
 
 /* Binds the gateway socket over TCP with this secret key, or closes it if the key is zero. */
@@ -254,7 +256,7 @@ int transport_set_ring(struct transport *t, const struct effect_ring *ring)
         return 0;
     if (first)
         return bind_all(t);
-    t->quiet_us = clock_now_us() + QUIET_US;
+    t->quiet_until_us = clock_now_us() + QUIET_US;
     rebind_at(t, ~(1u << SOCKET_GATEWAY), clock_now_us());
     return 0;
 }
@@ -266,7 +268,7 @@ void transport_admit(struct transport *t, const struct effect_admit *a, kith_tim
     /* libzmq cannot disconnect a single subscriber. The others reconnect within SOCKETS_RECONNECT_MS, and
      * anti-entropy repairs the rows that they missed. */
     if (t->sockets.by_role[SOCKET_SUB].socket != NULL)
-        rebind_at(t, 1u << SOCKET_SUB, now_us + REVOKE_US);
+        rebind_at(t, 1u << SOCKET_SUB, now_us + REVOKE_DELAY_US);
 }
 
 /* ---- sending ---- */
@@ -349,7 +351,7 @@ static void forward_bypass_frames(struct transport *t)
     zmq_msg_init(&frame);
     for (int i = 0; i < BYPASS_BUDGET && bypass_next_outgoing(&t->bypass, &route, &frame); i++)
         if (!send_bypass_frame(t, route, &frame))
-            bypass_send_failed(&t->bypass, route);
+            bypass_on_send_failure(&t->bypass, route);
     zmq_msg_close(&frame);
 }
 
@@ -367,16 +369,16 @@ static void poll_server_sockets(struct transport *t)
         s->budget = pollset_ready(&s->item) & ZMQ_POLLIN ? SERVER_SOCKETS_BUDGET : 0;
         const char *address, *why;
         if (pollset_ready(&s->monitor_item) != 0)
-            while (server_sockets_watch(&t->sockets, (enum socket_role)i, &address, &why))
+            while (server_sockets_next_failure(&t->sockets, (enum socket_role)i, &address, &why))
                 on_refused(t, address, why);
     }
 }
 
-void transport_turn(struct transport *t, kith_time now_us)
+void transport_process(struct transport *t, kith_time now_us)
 {
-    zap_turn(t->zap, now_us);
+    zap_process(t->zap, now_us);
     poll_server_sockets(t);
-    links_turn(t->links, now_us);
+    links_process(t->links, now_us);
     if (pollset_ready(&t->bypass.item) != 0)
         forward_bypass_frames(t);
     if (now_us >= t->rebind_us)
@@ -390,7 +392,7 @@ void transport_turn(struct transport *t, kith_time now_us)
 
 kith_time transport_deadline(const struct transport *t)
 {
-    kith_time at_us = kith_time_min(t->tick_us + TICK_LATE, t->rebind_us);
+    kith_time at_us = kith_time_min(t->tick_us + TICK_SLACK_US, t->rebind_us);
     at_us = kith_time_min(at_us, zap_deadline(t->zap));
     return kith_time_min(at_us, links_deadline(t->links));
 }
@@ -409,8 +411,8 @@ static bool receive_socket(struct transport *t, enum socket_role which, kith_tim
         bool received = traffic_receive(&t->traffic, &s->item, &id, &s->budget);
         if (received) {
             *ret = (struct event_frame){.socket = which, .frame = traffic_bytes(msg)};
-            ret->route = routes_number(t->routes, which, traffic_bytes(&id), now_us);
-            ret->key = zap_key(zmq_msg_gets(msg, "User-Id"));
+            ret->route = routes_get_or_add(t->routes, which, traffic_bytes(&id), now_us);
+            ret->key = zap_parse_user_id(zmq_msg_gets(msg, "User-Id"));
             const char *from = zmq_msg_gets(msg, "Peer-Address");
             ret->from = bytes_str(from != NULL ? from : "local");
             if (bypass_is_used(&t->bypass) && bypass_divert(&t->bypass, ret->route, &ret->key, msg))
@@ -432,7 +434,7 @@ bool transport_receive(struct transport *t, enum transport_class class, kith_tim
                links_receive(t->links, /* member= */ true, now_us, ret);
     case TRANSPORT_TOPIC:
         return links_receive_subs(t->links, ret);
-    case TRANSPORT_REST:
+    case TRANSPORT_OTHER:
         break;
     }
     return receive_socket(t, SOCKET_LOCAL, now_us, ret) ||
@@ -453,7 +455,7 @@ void transport_flush(struct transport *t, kith_time within_us)
     kith_time until_us = clock_now_us() + within_us;
     while (!links_flush(t->links, clock_now_us()) && clock_now_us() < until_us)
         zmq_poll(NULL, 0, /* ms= */ 5);
-    links_linger(t->links, EXIT_LINGER);
+    links_set_linger(t->links, EXIT_LINGER);
     for (size_t i = 0; i < SERVER_SOCKETS_COUNT; i++)
         if (t->sockets.by_role[i].socket != NULL)
             sockets_set(t->sockets.by_role[i].socket, ZMQ_LINGER, EXIT_LINGER);
@@ -472,7 +474,7 @@ struct transport_counters transport_counters(const struct transport *t)
     };
 }
 
-void transport_depths(const struct transport *t, struct links_depth ret[LINKS_LANES])
+void transport_queue_depths(const struct transport *t, struct links_depth ret[LINKS_LANES])
 {
     links_depths(t->links, ret);
 }

@@ -74,11 +74,11 @@ bool transport_add_bypass(struct transport *t, const struct effect_stream *e);
 /* Returns the thread's poll set. The caller may add its own items, and must remove them before transport_free(). */
 struct pollset *transport_pollset(struct transport *t);
 /* Call after each wait. Handles everything except incoming frames: handshakes, connections and queues. */
-void transport_turn(struct transport *t, kith_time now_us);
+void transport_process(struct transport *t, kith_time now_us);
 kith_time transport_deadline(const struct transport *t); /* latest time for the next turn */
 
 /* Classes of incoming frames, most urgent first. */
-enum transport_class { TRANSPORT_MEMBER, TRANSPORT_TOPIC, TRANSPORT_REST };
+enum transport_class { TRANSPORT_MEMBER, TRANSPORT_TOPIC, TRANSPORT_OTHER };
 
 /* The next frame of a class in this turn; borrowed until the next call. */
 bool transport_receive(struct transport *t, enum transport_class class, kith_time now_us,
@@ -91,6 +91,6 @@ bool transport_next_link_event(struct transport *t, struct event_link *ret);
 void transport_flush(struct transport *t, kith_time within_us);
 
 struct transport_counters transport_counters(const struct transport *t);
-void transport_depths(const struct transport *t, struct links_depth ret[LINKS_LANES]);
+void transport_queue_depths(const struct transport *t, struct links_depth ret[LINKS_LANES]);
 
 #endif

@@ -37,7 +37,7 @@ struct zap {
     struct handler handlers[2];
     struct handler *bound, *draining;
     kith_time release_us; /* of the next release_pipes(); KITH_NEVER: there are no pipes */
-    zap_refused *refused;
+    zap_refused_fn *refused;
     void *arg;
     struct admitted_tree keys;
     struct request *first, **end; /* delayed requests, oldest first */
@@ -52,7 +52,7 @@ struct request {
     struct handler *handler; /* the handler that received the request */
     struct request *next;
     struct key32 key;
-    kith_time until_us;
+    kith_time deadline_us;
 };
 
 enum {
@@ -91,7 +91,7 @@ static void close_handler(struct handler *h)
     h->used = false;
 }
 
-struct zap *zap_new(void *ctx, struct pollset *set, zap_refused *refused, void *arg)
+struct zap *zap_new(void *ctx, struct pollset *set, zap_refused_fn *refused, void *arg)
 {
     struct zap *z = mem_alloc(sizeof *z);
     z->ctx = ctx;
@@ -133,7 +133,7 @@ static bool is_admitted(const struct zap *z, const struct key32 *key)
     return TREE_FIND(admitted_tree, (struct admitted_tree *)&z->keys, &a) != NULL;
 }
 
-struct key32 zap_key(const char *user_id)
+struct key32 zap_parse_user_id(const char *user_id)
 {
     struct key32 key = {{0}};
     if (user_id != NULL && strlen(user_id) == KEY_TEXT - 1)
@@ -213,12 +213,12 @@ static struct request *unlink_request(struct zap *z, struct request **at)
 static void delay_request(struct zap *z, const struct request *r, const struct key32 *key,
                           kith_time now_us)
 {
-    struct request *held = mem_copy(r, sizeof *r);
-    held->key = *key;
-    held->until_us = now_us + ZAP_TIMEOUT_US;
-    held->next = NULL;
-    *z->end = held;
-    z->end = &held->next;
+    struct request *delayed = mem_copy(r, sizeof *r);
+    delayed->key = *key;
+    delayed->deadline_us = now_us + ZAP_TIMEOUT_US;
+    delayed->next = NULL;
+    *z->end = delayed;
+    z->end = &delayed->next;
     z->waiting++;
 }
 
@@ -298,7 +298,7 @@ static void release_pipes(struct zap *z, kith_time now_us)
     z->release_us = now_us + ZAP_DRAIN_US;
 }
 
-void zap_turn(struct zap *z, kith_time now_us)
+void zap_process(struct zap *z, kith_time now_us)
 {
     /* A socket that is about to close may have received a request since the wait. */
     bool closes = z->draining->socket != NULL && now_us >= z->release_us;
@@ -306,7 +306,7 @@ void zap_turn(struct zap *z, kith_time now_us)
         read_requests(z, z->draining, now_us);
     if (pollset_ready(&z->bound->item) != 0)
         read_requests(z, z->bound, now_us);
-    while (z->first != NULL && z->first->until_us <= now_us) {
+    while (z->first != NULL && z->first->deadline_us <= now_us) {
         struct request *r = unlink_request(z, &z->first);
         refuse_request(z, r, "key is not admitted");
         mem_free(r);
@@ -317,5 +317,5 @@ void zap_turn(struct zap *z, kith_time now_us)
 
 kith_time zap_deadline(const struct zap *z)
 {
-    return z->first != NULL ? z->first->until_us : z->release_us;
+    return z->first != NULL ? z->first->deadline_us : z->release_us;
 }

@@ -28,14 +28,14 @@
 struct zap;
 
 /* Called for each connection that is refused. */
-typedef void zap_refused(void *arg, const char *address, const char *why);
+typedef void zap_refused_fn(void *arg, const char *address, const char *why);
 
 /* The handler adds its sockets to `set`, which has to outlive it. */
-struct zap *zap_new(void *ctx, struct pollset *set, zap_refused *refused, void *arg);
+struct zap *zap_new(void *ctx, struct pollset *set, zap_refused_fn *refused, void *arg);
 void zap_free(struct zap *z);
 
 /* Call it after each wait on the set. It answers new requests, and refuses those that waited for ZAP_TIMEOUT_US. */
-void zap_turn(struct zap *z, kith_time now_us);
+void zap_process(struct zap *z, kith_time now_us);
 kith_time zap_deadline(const struct zap *z);
 
 /* Admits or revokes a key, and accepts the delayed requests of a newly admitted key. Returns true if the key's
@@ -43,6 +43,6 @@ kith_time zap_deadline(const struct zap *z);
 bool zap_admit(struct zap *z, const struct key32 *key, bool on);
 
 /* The key in a User-Id, zero when there is none. */
-struct key32 zap_key(const char *user_id);
+struct key32 zap_parse_user_id(const char *user_id);
 
 #endif

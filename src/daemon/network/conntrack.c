@@ -39,7 +39,7 @@ struct sweep {
     struct arena mem;
 };
 
-static struct addresses backends_of(const struct network_plan *plan, struct arena *mem)
+static struct addresses list_backends(const struct network_plan *plan, struct arena *mem)
 {
     struct addresses all = {0};
     size_t capacity = 0;
@@ -73,17 +73,17 @@ static bool is_port_served(const struct network_plan *plan, struct host_port at)
     return found != NULL && found->backends_n > 0;
 }
 
-bool conntrack_is_due(const struct network_plan *before, const struct network_plan *plan)
+bool conntrack_needs_sweep(const struct network_plan *before, const struct network_plan *plan)
 {
     struct arena mem = {0};
-    struct addresses had = backends_of(before, &mem), has = backends_of(plan, &mem);
+    struct addresses had = list_backends(before, &mem), has = list_backends(plan, &mem);
     /* `block` is this host's subnet; 0 means that no plan was in effect. */
     bool due = !before->block;
 
     for (uint32_t i = 0; i < had.n && !due; i++)
-        due = !ipv4_listed(has.list, has.n, had.list[i]);
+        due = !ipv4_is_listed(has.list, has.n, had.list[i]);
     for (uint32_t i = 0; i < before->running_n && !due; i++)
-        due = !ipv4_listed(plan->running, plan->running_n, before->running[i]);
+        due = !ipv4_is_listed(plan->running, plan->running_n, before->running[i]);
     for (uint32_t i = 0; i < plan->ports_n && !due; i++)
         due = plan->ports[i].at.protocol == PORT_PROTOCOL_UDP && plan->ports[i].backends_n &&
               !is_port_served(before, plan->ports[i].at);
@@ -127,13 +127,13 @@ static bool is_stale(const struct sweep *s, const struct flow *f)
     if (tcp && f->seen_reply && !f->established)
         return false; /* it is being closed, and its last data may be unread */
     if (range_is_container(p->range, f->client) &&
-        !ipv4_listed(p->running, p->running_n, f->client) &&
-        !ipv4_listed(p->pending, p->pending_n, f->client))
+        !ipv4_is_listed(p->running, p->running_n, f->client) &&
+        !ipv4_is_listed(p->pending, p->pending_n, f->client))
         return true;
     if (range_is_container(p->range, f->server))
-        return !ipv4_listed(p->running, p->running_n, f->server) ||
+        return !ipv4_is_listed(p->running, p->running_n, f->server) ||
                (f->translated && !f->established &&
-                !ipv4_listed(s->backends.list, s->backends.n, f->server));
+                !ipv4_is_listed(s->backends.list, s->backends.n, f->server));
     return f->protocol == IPPROTO_UDP && !f->translated && !f->seen_reply &&
            (is_port_served(p, (struct host_port){0, PORT_PROTOCOL_UDP, f->dest_port}) ||
             is_port_served(p, (struct host_port){f->dest, PORT_PROTOCOL_UDP, f->dest_port}));
@@ -143,7 +143,7 @@ static void collect_stale_flow(void *arg, uint16_t type, struct bytes payload)
 {
     struct sweep *s = arg;
     struct nfgenmsg header;
-    struct flow f = read_flow(netlink_header(payload, &header, sizeof header));
+    struct flow f = read_flow(netlink_read_header(payload, &header, sizeof header));
 
     (void)type;
     if (!f.tuple.len || !is_stale(s, &f))
@@ -159,7 +159,7 @@ static void collect_stale_flow(void *arg, uint16_t type, struct bytes payload)
 static void read_diag_message(void *arg, uint16_t type, struct bytes payload)
 {
     (void)type;
-    (void)netlink_header(payload, arg, sizeof(struct inet_diag_msg));
+    (void)netlink_read_header(payload, arg, sizeof(struct inet_diag_msg));
 }
 
 static void destroy_socket(struct netlink *diag, const struct flow *f)
@@ -186,7 +186,7 @@ static void destroy_socket(struct netlink *diag, const struct flow *f)
 
 static void abort_client(const struct network_plan *plan, const struct flow *f)
 {
-    const struct plan_container *client = network_names_container(plan, f->client);
+    const struct plan_container *client = network_names_find_container(plan, f->client);
     struct netlink diag;
 
     if (client != NULL ? !client->pid
@@ -206,7 +206,7 @@ void conntrack_sweep(const struct network_plan *plan)
 
     if (netlink_open(&n, NETLINK_NETFILTER, /* groups= */ 0) != 0)
         return;
-    s.backends = backends_of(plan, &s.mem);
+    s.backends = list_backends(plan, &s.mem);
     netlink_begin(&n, CONNTRACK(IPCTNL_MSG_CT_GET), NLM_F_DUMP, &header, sizeof header);
     (void)netlink_call(&n, collect_stale_flow, &s);
     for (const struct flow *f = s.stale; f != NULL; f = f->next) {

@@ -15,7 +15,7 @@
 
 /* Whether the change from one plan (the desired network configuration of this host) to the next can leave such
  * entries. */
-bool conntrack_is_due(const struct network_plan *before, const struct network_plan *plan);
+bool conntrack_needs_sweep(const struct network_plan *before, const struct network_plan *plan);
 void conntrack_sweep(const struct network_plan *plan);
 
 #endif

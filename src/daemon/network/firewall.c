@@ -35,7 +35,7 @@ static void add_to_fingerprint(void *arg, uint16_t type, struct bytes payload)
     struct nfgenmsg header;
 
     if (type == NFT(NFT_MSG_NEWTABLE))
-        netlink_get_fixed(netlink_header(payload, &header, sizeof header), NFTA_TABLE_HANDLE,
+        netlink_get_fixed(netlink_read_header(payload, &header, sizeof header), NFTA_TABLE_HANDLE,
                           &fingerprint->handle, sizeof fingerprint->handle);
     else
         fingerprint->rules++;
@@ -61,8 +61,8 @@ static int run_nft(const struct buf *text, struct buf *output)
     return network_tool_run((const char *[]){"nft", "-f", "-", NULL}, buf_bytes(text), output);
 }
 
-int firewall_apply(struct firewall *f, const struct network_plan *plan, const struct bytes *closed,
-                   uint32_t closed_n, struct buf *why)
+int firewall_apply(struct firewall *f, const struct network_plan *plan,
+                   const struct bytes *no_forward, uint32_t no_forward_n, struct buf *why)
 {
     struct ruleset wanted = {0};
     struct buf text = {0}, output = {0};
@@ -74,11 +74,11 @@ int firewall_apply(struct firewall *f, const struct network_plan *plan, const st
         status = text.len ? run_nft(&text, &output) : 0;
         if (status != 0)
             log_line(LOG_WARN_, "nft refused a change, so the whole table is loaded: " BYTES_FMT,
-                     BYTES_ARG(network_tool_line(&output)));
+                     BYTES_ARG(network_tool_first_line(&output)));
     }
     for (int recreate = 0; recreate < 2 && status != 0; recreate++) {
         buf_reset(&text);
-        ruleset_write(&text, &wanted, closed, closed_n, recreate);
+        ruleset_write(&text, &wanted, no_forward, no_forward_n, recreate);
         status = run_nft(&text, &output);
     }
     if (status == NETWORK_TOOL_MISSING)
@@ -86,7 +86,7 @@ int firewall_apply(struct firewall *f, const struct network_plan *plan, const st
     else if (status != 0)
         buf_printf(why,
                    "nft cannot load the table (" BYTES_FMT "); the kernel needs nf_tables with NAT",
-                   BYTES_ARG(network_tool_line(&output)));
+                   BYTES_ARG(network_tool_first_line(&output)));
     if (text.len)
         f->fingerprint = read_fingerprint(f);
     f->intact = status == 0 && f->fingerprint.rules > 0;
@@ -102,7 +102,7 @@ static void handle_notification(void *arg, uint16_t type, struct bytes payload)
     struct firewall *f = arg;
     struct nfgenmsg header;
     /* Tables, chains and rules all have the name of the table as their first attribute. */
-    struct bytes table = netlink_get(netlink_header(payload, &header, sizeof header), 1);
+    struct bytes table = netlink_get(netlink_read_header(payload, &header, sizeof header), 1);
 
     if (type != NFT(NFT_MSG_NEWGEN) && bytes_equal(table, bytes_of("filter", sizeof "filter")))
         f->iptables_changed = true;
@@ -110,7 +110,7 @@ static void handle_notification(void *arg, uint16_t type, struct bytes payload)
 
 void firewall_handle_events(struct firewall *f)
 {
-    if (netlink_notifications(&f->watch, handle_notification, f) == ENOBUFS)
+    if (netlink_read_events(&f->watch, handle_notification, f) == ENOBUFS)
         f->iptables_changed = true;
     struct table_fingerprint now = read_fingerprint(f);
 
@@ -165,7 +165,7 @@ void firewall_allow_in_iptables(struct firewall *f)
         if (run_iptables("-I", accept_rules[i], &output) != 0)
             log_line(LOG_WARN_,
                      "cannot allow the private networks in the iptables chain %s: " BYTES_FMT,
-                     accept_rules[i][0], BYTES_ARG(network_tool_line(&output)));
+                     accept_rules[i][0], BYTES_ARG(network_tool_first_line(&output)));
     }
     buf_deinit(&output);
 }

@@ -29,8 +29,8 @@ void firewall_deinit(struct firewall *f); /* leaves the table */
 
 /* Updates the table. `no_forward` names the links that did not forward packets before Kith enabled IP forwarding.
  * Returns 0, or 1 with the cause and the remedy in *why. */
-int firewall_apply(struct firewall *f, const struct network_plan *plan, const struct bytes *closed,
-                   uint32_t closed_n, struct buf *why);
+int firewall_apply(struct firewall *f, const struct network_plan *plan,
+                   const struct bytes *no_forward, uint32_t no_forward_n, struct buf *why);
 /* Call when watch.fd is readable. Clears `intact` if another program changed the table. */
 void firewall_handle_events(struct firewall *f);
 /* Inserts the iptables rules, where they are needed and missing. */

@@ -45,7 +45,7 @@ static int reserve_port(const struct host_port *at)
 
 /* Like reserve_port(), but fails for port 22 if another program had it within SSH_RESERVED_US. Taking the port of an
  * sshd that is only restarting would lock the administrator out of the host. */
-static int hold_unless_reserved(struct held_ports *h, const struct host_port *at)
+static int reserve_unless_ssh(struct held_ports *h, const struct host_port *at)
 {
     int fd = reserve_port(at);
 
@@ -83,15 +83,15 @@ void held_ports_update(struct held_ports *h, struct network_plan *plan,
     struct held_port *items = mem_grow(NULL, plan->ports_n + 1, sizeof *items);
     struct plan_port *served = arena_array(mem, plan->ports_n, sizeof *served);
     struct host_port *taken = arena_array(mem, NETWORK_STATUS_TAKEN_MAX_ITEMS, sizeof *taken);
-    uint32_t had = 0, n = 0;
+    uint32_t old_index = 0, n = 0;
 
     release_unwanted(h, plan);
     status->taken = taken;
     status->taken_n = 0;
     for (uint32_t k = 0; k < plan->ports_n; k++) {
         const struct host_port *at = &plan->ports[k].at;
-        bool has = had < h->count && host_port_compare(&h->items[had].at, at) == 0;
-        int fd = has ? h->items[had++].fd : hold_unless_reserved(h, at);
+        bool is_bound = old_index < h->count && host_port_compare(&h->items[old_index].at, at) == 0;
+        int fd = is_bound ? h->items[old_index++].fd : reserve_unless_ssh(h, at);
 
         if (fd >= 0) {
             items[n] = (struct held_port){*at, fd};

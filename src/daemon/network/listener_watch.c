@@ -48,7 +48,7 @@ void listener_watch_deinit(struct listener_watch *w)
 }
 
 /* Returns false for an IPv6 socket that does not accept IPv4. */
-static bool ipv4_of(const struct inet_diag_msg *m, struct bytes attributes, uint32_t *ret)
+static bool get_ipv4_address(const struct inet_diag_msg *m, struct bytes attributes, uint32_t *ret)
 {
     const uint32_t *words = m->id.idiag_src;
     uint8_t only_ipv6;
@@ -63,17 +63,17 @@ static void collect_socket(void *arg, uint16_t type, struct bytes payload)
 {
     struct scan *s = arg;
     struct inet_diag_msg m;
-    struct bytes attributes = netlink_header(payload, &m, sizeof m);
+    struct bytes attributes = netlink_read_header(payload, &m, sizeof m);
     uint16_t port = ntohs(m.id.idiag_sport);
-    struct socket_found one = {{.at = {.protocol = s->protocol, .port = port}}, m.idiag_inode};
+    struct socket_found found = {{.at = {.protocol = s->protocol, .port = port}}, m.idiag_inode};
     uint32_t mark;
 
     (void)type;
     netlink_get_fixed(attributes, INET_DIAG_MARK, &mark, sizeof mark);
     if (port && mark != RULESET_MARK && (port < s->watch->skip_low || port > s->watch->skip_high) &&
         (s->protocol == PORT_PROTOCOL_TCP || port < EPHEMERAL_LOW) &&
-        ipv4_of(&m, attributes, &one.listener.at.address))
-        buf_append(&s->sockets, &one, sizeof one);
+        get_ipv4_address(&m, attributes, &found.listener.at.address))
+        buf_append(&s->sockets, &found, sizeof found);
 }
 
 static void dump_all(struct scan *s)
@@ -95,13 +95,13 @@ static void dump_all(struct scan *s)
     netlink_close(&n);
 }
 
-static struct bytes program_of(const char *pid, struct arena *mem)
+static struct bytes read_program_name(const char *pid, struct arena *mem)
 {
     struct buf name = {0};
 
     if (file_read(&name, arena_printf(mem, "/proc/%s/comm", pid), 64) == 0 && name.len)
         name.len--; /* the newline */
-    struct bytes ret = wire_text_make(mem, buf_bytes(&name), PORT_LISTENER_PROGRAM_MAX);
+    struct bytes ret = wire_text_sanitize(mem, buf_bytes(&name), PORT_LISTENER_PROGRAM_MAX);
 
     buf_deinit(&name);
     return ret;
@@ -123,7 +123,7 @@ static void search_process(const char *pid, struct socket_found *all, size_t n, 
 
         for (size_t i = 0; i < n; i++) {
             if (all[i].inode == inode && !all[i].listener.program.len)
-                all[i].listener.program = program_of(pid, mem);
+                all[i].listener.program = read_program_name(pid, mem);
         }
     }
     if (fds != NULL)

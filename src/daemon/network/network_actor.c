@@ -22,17 +22,17 @@ struct network_actor {
     struct arena mem;
     struct job *job; /* has the newest plan; NULL: none yet */
     /* The loaded plan, without ports that other programs use; in applied_mem. */
-    struct network_plan served;
-    struct arena served_mem;
+    struct network_plan applied;
+    struct arena applied_mem;
     struct buf reported; /* the last status, encoded */
     struct routing routing;
     struct firewall firewall;
     struct tunnel tunnel;
     struct held_ports ports;
-    bool review;          /* links and routes have to be checked */
+    bool needs_recheck;   /* links and routes have to be checked */
     struct buf collision; /* describes a route that collided with the range at the last check */
     uint32_t mtu;
-    kith_time due_us, review_us;
+    kith_time apply_at_us, recheck_us;
 };
 
 static void remove_all(struct network_actor *a, const struct network_plan *plan)
@@ -42,7 +42,7 @@ static void remove_all(struct network_actor *a, const struct network_plan *plan)
     (void)a->config->serve_names(a->config->arg, plan, &ignored);
     buf_deinit(&ignored);
     held_ports_deinit(&a->ports);
-    a->served = (struct network_plan){0};
+    a->applied = (struct network_plan){0};
     if (!a->routing.setup.block)
         return;
     routing_remove(&a->routing);
@@ -55,7 +55,7 @@ static void check_host_routes(struct network_actor *a, const struct network_plan
     uint32_t uplink;
 
     buf_reset(&a->collision);
-    (void)routing_collides(&a->routing, plan->range, &uplink, &a->collision);
+    (void)routing_has_collision(&a->routing, plan->range, &uplink, &a->collision);
     if (uplink <= 2 * TUNNEL_OVERHEAD || uplink > ETHERNET_MTU)
         uplink = ETHERNET_MTU;
     a->mtu = a->config->mtu ? a->config->mtu : uplink - TUNNEL_OVERHEAD;
@@ -71,31 +71,31 @@ static int apply_table(struct network_actor *a, const struct network_plan *plan,
     tunnel_prune(&a->tunnel, plan);
     if (firewall_apply(&a->firewall, plan, setup->closed, setup->closed_n, why) != 0)
         return 1;
-    if (conntrack_is_due(&a->served, plan))
+    if (conntrack_needs_sweep(&a->applied, plan))
         conntrack_sweep(plan);
-    arena_reset(&a->served_mem);
-    network_plan_copy(&a->served_mem, &a->served, plan);
-    a->served.secret = (struct key32){{0}};
+    arena_reset(&a->applied_mem);
+    network_plan_copy(&a->applied_mem, &a->applied, plan);
+    a->applied.secret = (struct key32){{0}};
     return 0;
 }
 
 static void set_up_network(struct network_actor *a, struct network_plan plan,
                            struct network_status *status, struct buf *why, struct arena *mem)
 {
-    bool same = a->routing.setup.block == plan.block;
+    bool same_block = a->routing.setup.block == plan.block;
 
     if (geteuid() != 0) {
         buf_str(why, "kithd does not run as root; start it as root");
         return;
     }
-    a->review = a->review || !same;
-    if (a->review)
+    a->needs_recheck = a->needs_recheck || !same_block;
+    if (a->needs_recheck)
         check_host_routes(a, &plan);
     status->mtu = a->mtu;
-    if (same || !a->collision.len) { /* a collision does not stop an existing setup */
+    if (same_block || !a->collision.len) { /* a collision does not stop an existing setup */
         held_ports_update(&a->ports, &plan, status, mem);
         if (apply_table(a, &plan, why) != 0 ||
-            (a->review && routing_apply(&a->routing, why) != 0) ||
+            (a->needs_recheck && routing_apply(&a->routing, why) != 0) ||
             a->config->serve_names(a->config->arg, &plan, why) != 0)
             return;
         if (a->firewall.iptables_changed)
@@ -104,7 +104,7 @@ static void set_up_network(struct network_actor *a, struct network_plan plan,
             return;
     }
     buf_append(why, a->collision.data, a->collision.len);
-    a->review = false;
+    a->needs_recheck = false;
 }
 
 static void report_status(struct network_actor *a, const struct network_status *status)
@@ -129,19 +129,19 @@ static void apply_plan(struct network_actor *a)
     struct arena mem = {0};
     struct buf why = {0};
 
-    if (clock_now_us() >= a->review_us) {
-        a->review = a->firewall.iptables_changed = true;
-        a->review_us = clock_now_us() + NETWORK_ACTOR_REVIEW_US;
+    if (clock_now_us() >= a->recheck_us) {
+        a->needs_recheck = a->firewall.iptables_changed = true;
+        a->recheck_us = clock_now_us() + NETWORK_ACTOR_RECHECK_US;
     }
     if (plan->block)
         set_up_network(a, *plan, &status, &why, &mem);
     else
         remove_all(a, plan);
-    status.problem = wire_text_make(&mem, buf_bytes(&why), NETWORK_STATUS_PROBLEM_MAX);
+    status.problem = wire_text_sanitize(&mem, buf_bytes(&why), NETWORK_STATUS_PROBLEM_MAX);
     report_status(a, &status);
-    a->due_us = why.len || status.taken_n ? clock_now_us() + NETWORK_ACTOR_RETRY_US
-                : plan->block             ? a->review_us
-                                          : KITH_NEVER;
+    a->apply_at_us = why.len || status.taken_n ? clock_now_us() + NETWORK_ACTOR_RETRY_US
+                     : plan->block             ? a->recheck_us
+                                               : KITH_NEVER;
     buf_deinit(&why);
     arena_deinit(&mem);
 }
@@ -152,7 +152,7 @@ static void receive_jobs(struct network_actor *a, bool *ret_end)
         if (a->job != NULL)
             job_free(a->job);
         a->job = j;
-        a->due_us = 0;
+        a->apply_at_us = 0;
     }
 }
 
@@ -161,15 +161,15 @@ static void handle_netlink_events(struct network_actor *a, bool tables, bool rou
     if (tables)
         firewall_handle_events(&a->firewall);
     if (routes) {
-        (void)netlink_notifications(&a->routing.watch, /* visit= */ NULL, /* arg= */ NULL);
-        a->review = true;
+        (void)netlink_read_events(&a->routing.watch, /* visit= */ NULL, /* arg= */ NULL);
+        a->needs_recheck = true;
     }
-    if (!a->served.block)
+    if (!a->applied.block)
         return;
     if (tables && !a->firewall.intact)
-        a->due_us = 0;
+        a->apply_at_us = 0;
     else if (routes || (tables && a->firewall.iptables_changed))
-        a->due_us = kith_time_min(a->due_us, clock_now_us() + NETWORK_ACTOR_NOTICE_US);
+        a->apply_at_us = kith_time_min(a->apply_at_us, clock_now_us() + NETWORK_ACTOR_DEBOUNCE_US);
 }
 
 static void run_event_loop(struct network_actor *a)
@@ -185,10 +185,10 @@ static void run_event_loop(struct network_actor *a)
     if (a->routing.watch.fd >= 0)
         pollset_add_fd(&set, &routes, a->routing.watch.fd, /* on_ready= */ NULL, /* arg= */ NULL);
     while (!end) {
-        pollset_wait(&set, a->due_us);
+        pollset_wait(&set, a->apply_at_us);
         handle_netlink_events(a, pollset_ready(&tables) != 0, pollset_ready(&routes) != 0);
         receive_jobs(a, &end);
-        if (a->job != NULL && clock_now_us() >= a->due_us)
+        if (a->job != NULL && clock_now_us() >= a->apply_at_us)
             apply_plan(a);
     }
     pollset_remove(&routes);
@@ -199,7 +199,7 @@ static void run_event_loop(struct network_actor *a)
 
 static void run_actor(zsock_t *pipe, void *arg)
 {
-    struct network_actor a = {.config = arg, .pipe = pipe, .due_us = KITH_NEVER};
+    struct network_actor a = {.config = arg, .pipe = pipe, .apply_at_us = KITH_NEVER};
     const char *dir = arena_printf(&a.mem, "%s/network", a.config->data);
     struct buf ignored = {0};
 
@@ -218,7 +218,7 @@ static void run_actor(zsock_t *pipe, void *arg)
     buf_deinit(&ignored);
     buf_deinit(&a.collision);
     buf_deinit(&a.reported);
-    arena_deinit(&a.served_mem);
+    arena_deinit(&a.applied_mem);
     arena_deinit(&a.mem);
     actor_msg_send_exit(pipe);
 }

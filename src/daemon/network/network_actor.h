@@ -18,10 +18,11 @@
 
 #include <czmq.h>
 
-#define NETWORK_ACTOR_NOTICE_US (200 * KITH_MS) /* debounces changes of links, routes or iptables */
-#define NETWORK_ACTOR_RETRY_US  (2 * KITH_SEC)
+#define NETWORK_ACTOR_DEBOUNCE_US                                                                  \
+    (200 * KITH_MS) /* debounces changes of links, routes or iptables */
+#define NETWORK_ACTOR_RETRY_US (2 * KITH_SEC)
 /* The interval of full checks, because legacy iptables and sysctls send no notifications. */
-#define NETWORK_ACTOR_REVIEW_US (1 * KITH_MIN)
+#define NETWORK_ACTOR_RECHECK_US (1 * KITH_MIN)
 
 struct network_actor_config { /* must outlive the actor */
     const char *data;

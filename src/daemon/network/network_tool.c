@@ -88,7 +88,7 @@ int network_tool_run(const char *const argv[], struct bytes input, struct buf *o
     return status;
 }
 
-struct bytes network_tool_line(const struct buf *output)
+struct bytes network_tool_first_line(const struct buf *output)
 {
     const uint8_t *end = output->len ? memchr(output->data, '\n', output->len) : NULL;
 

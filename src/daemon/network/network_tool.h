@@ -15,6 +15,6 @@ int network_tool_run(const char *const argv[], struct bytes input, struct buf *o
 char *network_tool_find(const char *name, struct arena *mem);
 
 /* The first line of a tool's output. */
-struct bytes network_tool_line(const struct buf *output);
+struct bytes network_tool_first_line(const struct buf *output);
 
 #endif

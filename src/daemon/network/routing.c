@@ -61,7 +61,7 @@ static void check_route(void *arg, uint16_t type, struct bytes payload)
 {
     struct route_scan *s = arg;
     struct rtmsg route;
-    struct bytes attributes = netlink_header(payload, &route, sizeof route);
+    struct bytes attributes = netlink_read_header(payload, &route, sizeof route);
     uint32_t to = netlink_get_ipv4(attributes, RTA_DST), link;
     char name[IF_NAMESIZE] = "";
 
@@ -70,12 +70,12 @@ static void check_route(void *arg, uint16_t type, struct bytes payload)
     if (route.rtm_dst_len == 0 && route.rtm_table == RT_TABLE_MAIN && !s->uplink)
         s->uplink = link;
     /* A wider route through a gateway is only a summary. A wider subnet on a link may have neighbours anywhere. */
-    bool inside = route.rtm_dst_len >= s->range.bits && range_has(s->range, to);
-    bool around = route.rtm_dst_len >= 8 && route.rtm_scope == RT_SCOPE_LINK &&
-                  route.rtm_protocol == RTPROT_KERNEL &&
-                  (s->range.base & ipv4_mask(route.rtm_dst_len)) == to;
+    bool within_range = route.rtm_dst_len >= s->range.bits && range_has(s->range, to);
+    bool covers_range = route.rtm_dst_len >= 8 && route.rtm_scope == RT_SCOPE_LINK &&
+                        route.rtm_protocol == RTPROT_KERNEL &&
+                        (s->range.base & ipv4_mask(route.rtm_dst_len)) == to;
 
-    if ((!inside && !around) || s->bits || route.rtm_type == RTN_UNREACHABLE ||
+    if ((!within_range && !covers_range) || s->bits || route.rtm_type == RTN_UNREACHABLE ||
         (link && (if_indextoname(link, name) == NULL || is_kith_link(name))))
         return;
     *s = (struct route_scan){s->range, to, route.rtm_dst_len, link, s->uplink};
@@ -86,11 +86,12 @@ static void read_mtu(void *arg, uint16_t type, struct bytes payload)
     struct ifinfomsg link;
 
     (void)type;
-    netlink_get_fixed(netlink_header(payload, &link, sizeof link), IFLA_MTU, arg, sizeof(uint32_t));
+    netlink_get_fixed(netlink_read_header(payload, &link, sizeof link), IFLA_MTU, arg,
+                      sizeof(uint32_t));
 }
 
-bool routing_collides(struct routing *r, struct network_range range, uint32_t *ret_mtu,
-                      struct buf *why)
+bool routing_has_collision(struct routing *r, struct network_range range, uint32_t *ret_mtu,
+                           struct buf *why)
 {
     struct route_scan s = {.range = range};
     char name[IF_NAMESIZE] = "";
@@ -187,7 +188,7 @@ static bool remove_block(struct routing *r)
 {
     struct if_nameindex *links = if_nameindex();
     struct netdev_route block = own_block(r);
-    bool others = false;
+    bool has_new_links = false;
 
     for (const struct if_nameindex *link = links; link != NULL && link->if_name != NULL; link++) {
         bool known = is_kith_link(link->if_name);
@@ -196,14 +197,14 @@ static bool remove_block(struct routing *r)
             (void)netdev_delete(&r->requests, link->if_name);
         for (uint32_t i = 0; i < r->setup.closed_n; i++)
             known = known || bytes_equal_str(r->setup.closed[i], link->if_name);
-        others = others || !known;
+        has_new_links = has_new_links || !known;
     }
     if (links != NULL)
         if_freenameindex(links);
-    (void)netdev_route(&r->requests, &block, /* add= */ false);
+    (void)netdev_change_route(&r->requests, &block, /* add= */ false);
     (void)change_rule(r, RULE_GUARD, /* add= */ false);
     (void)change_rule(r, RULE_OWN, /* add= */ false);
-    return others;
+    return has_new_links;
 }
 
 int routing_record(struct routing *r, const struct network_plan *plan, struct buf *why)
@@ -253,9 +254,9 @@ int routing_apply(struct routing *r, struct buf *why)
     if (!error)
         error = netdev_add_address(n, NETDEV_ANCHOR, gateway, gateway);
     if (!error)
-        error = netdev_route(n, &range, /* add= */ true);
+        error = netdev_change_route(n, &range, /* add= */ true);
     if (!error)
-        error = netdev_route(n, &block, /* add= */ true);
+        error = netdev_change_route(n, &block, /* add= */ true);
     if (!error && !is_sysctl_on("/proc/sys/net/ipv4/ip_forward"))
         error = netdev_sysctl("1", "ipv4/ip_forward");
     if (error)
@@ -272,9 +273,9 @@ void routing_remove(struct routing *r)
 
     if (!r->setup.block)
         return;
-    bool others = remove_block(r);
+    bool has_new_links = remove_block(r);
 
-    if (r->setup.closed_n && !others)
+    if (r->setup.closed_n && !has_new_links)
         (void)netdev_sysctl("0", "ipv4/ip_forward");
     else if (r->setup.closed_n)
         log_line(LOG_WARN_, "net.ipv4.ip_forward stays on, because links that appeared after Kith "

@@ -22,8 +22,8 @@ void routing_deinit(struct routing *r); /* leaves everything in place */
 
 /* Whether a route or address of this host collides with the range. If so, *why has the cause and the remedy.
  * *ret_mtu is that of the default route's link; 0: there is none. */
-bool routing_collides(struct routing *r, struct network_range range, uint32_t *ret_mtu,
-                      struct buf *why);
+bool routing_has_collision(struct routing *r, struct network_range range, uint32_t *ret_mtu,
+                           struct buf *why);
 
 /* Call before the nftables table is loaded. Records the block and the links that do not forward yet, and removes the
  * setup of any previous block. Returns 0, or 1 with the cause in *why. */

@@ -83,7 +83,7 @@ void tunnel_prune(struct tunnel *t, const struct network_plan *plan)
             continue;
         }
         remove_record(t);
-        if (wireguard_change(&(struct wireguard_change){
+        if (wireguard_apply(&(struct wireguard_change){
                 .link = t->name, .peer = &peers[i], .remove = true}) != 0)
             t->setup.link = 0;
     }
@@ -107,7 +107,7 @@ static int create_link(struct tunnel *t, struct netlink *routes, struct buf *why
         buf_printf(why,
                    "the kernel has no WireGuard, and wireguard-go failed (" BYTES_FMT
                    "); it needs /dev/net/tun",
-                   BYTES_ARG(network_tool_line(&output)));
+                   BYTES_ARG(network_tool_first_line(&output)));
     else
         log_line(LOG_WARN_, "the kernel has no WireGuard: wireguard-go carries the traffic between "
                             "hosts, which takes much more CPU");
@@ -127,7 +127,7 @@ static int bring_up(struct tunnel *t, struct netlink *routes, const struct netwo
         error = netdev_add_address(routes, t->name, gateway, gateway);
     if (!error)
         error = netdev_up(routes, t->name, mtu);
-    return error ? error : netdev_route(routes, &range, /* add= */ true);
+    return error ? error : netdev_change_route(routes, &range, /* add= */ true);
 }
 
 /* Starts a handshake. The peer would otherwise use its session with an earlier link of this host for 15 s. */
@@ -158,7 +158,7 @@ static int add_peers(struct tunnel *t, const struct network_plan *plan, bool *ch
             continue;
         remove_record(t);
         *changed = true;
-        error = wireguard_change(&(struct wireguard_change){
+        error = wireguard_apply(&(struct wireguard_change){
             .link = t->name, .peer = peer, .keepalive = plan->behind_nat});
         if (!error)
             trigger_handshake(peer);
@@ -178,7 +178,7 @@ int tunnel_apply(struct tunnel *t, struct netlink *routes, const struct network_
 
     if (changed) {
         tunnel_forget(t);
-        error = wireguard_change(&(struct wireguard_change){.link = t->name, .device = plan});
+        error = wireguard_apply(&(struct wireguard_change){.link = t->name, .device = plan});
     }
     if (!error)
         error = bring_up(t, routes, plan, mtu);

@@ -17,11 +17,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define SOCKETS   "/var/run/wireguard"
-#define TIMEOUT_S 10
+#define SOCKET_DIR "/var/run/wireguard"
+#define TIMEOUT_S  10
 
 /* Returns NULL if the peer's address is unknown; the peer must then initiate the connection. */
-static struct addrinfo *endpoint_of(const struct tunnel_peer *peer)
+static struct addrinfo *resolve_endpoint(const struct tunnel_peer *peer)
 {
     char host[TUNNEL_PEER_HOST_MAX + 1], port[8];
     struct addrinfo *found = NULL;
@@ -40,8 +40,8 @@ static void read_family_id(void *arg, uint16_t type, struct bytes payload)
     struct genlmsghdr header;
 
     (void)type;
-    netlink_get_fixed(netlink_header(payload, &header, sizeof header), CTRL_ATTR_FAMILY_ID, arg,
-                      sizeof(uint16_t));
+    netlink_get_fixed(netlink_read_header(payload, &header, sizeof header), CTRL_ATTR_FAMILY_ID,
+                      arg, sizeof(uint16_t));
 }
 
 static void put_peer(struct netlink *n, const struct wireguard_change *c,
@@ -154,7 +154,7 @@ static int change_userspace(int fd, const struct wireguard_change *c,
     return (int)labs(strtol(response + strlen("errno="), NULL, 10));
 }
 
-int wireguard_change(const struct wireguard_change *change)
+int wireguard_apply(const struct wireguard_change *change)
 {
     struct sockaddr_un at = {.sun_family = AF_UNIX};
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -162,9 +162,9 @@ int wireguard_change(const struct wireguard_change *change)
     if (fd < 0)
         return errno;
     struct addrinfo *endpoint =
-        change->peer != NULL && !change->remove ? endpoint_of(change->peer) : NULL;
+        change->peer != NULL && !change->remove ? resolve_endpoint(change->peer) : NULL;
 
-    snprintf(at.sun_path, sizeof at.sun_path, SOCKETS "/%s.sock", change->link);
+    snprintf(at.sun_path, sizeof at.sun_path, SOCKET_DIR "/%s.sock", change->link);
     int error = connect(fd, (struct sockaddr *)&at, sizeof at) == 0
                     ? change_userspace(fd, change, endpoint)
                     : change_kernel(change, endpoint);

@@ -18,6 +18,6 @@ struct wireguard_change {
 };
 
 /* 0 or a positive errno. */
-int wireguard_change(const struct wireguard_change *change);
+int wireguard_apply(const struct wireguard_change *change);
 
 #endif

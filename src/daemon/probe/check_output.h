@@ -16,12 +16,12 @@ struct check_output {
 
 /* Initializes *out, and fills `fds` with the program's stdin, stdout and stderr. After spawning the program, close
  * them with check_output_close_child_fds(). Returns 0, or 1 with errno set. */
-int check_output_open(struct check_output *p, int fds[3]);
+int check_output_open(struct check_output *out, int fds[3]);
 void check_output_close_child_fds(const int fds[3]);
 /* Reads the available output without blocking. */
-void check_output_read(struct check_output *p);
+void check_output_read(struct check_output *out);
 /* Appends ": " and the output, collapsed into one line, to `text`. Appends nothing if there was no output. */
-void check_output_append(struct check_output *p, struct buf *text);
-void check_output_close(struct check_output *p);
+void check_output_append(struct check_output *out, struct buf *text);
+void check_output_close(struct check_output *out);
 
 #endif

@@ -33,10 +33,10 @@ static bool keeps_method(const struct checkplan *p)
     return p->redirect_status == 0 || p->redirect_status == 307 || p->redirect_status == 308;
 }
 
-static bool has_host_header(const struct http_call *q)
+static bool has_host_header(const struct http_call *call)
 {
-    for (uint32_t i = 0; i < q->headers_n; i++) {
-        if (strncasecmp(q->headers[i], "Host:", 5) == 0)
+    for (uint32_t i = 0; i < call->headers_n; i++) {
+        if (strncasecmp(call->headers[i], "Host:", 5) == 0)
             return true;
     }
     return false;
@@ -44,13 +44,13 @@ static bool has_host_header(const struct http_call *q)
 
 /* Applies the plan's TLS server name (SNI). The name replaces the host in the URL, while the connection and the
  * default Host header still use the original host. `headers` must have one free element. */
-static void apply_server_name(const struct checkplan *p, struct http_call *q, const char **headers,
-                              struct arena *mem)
+static void apply_server_name(const struct checkplan *p, struct http_call *call,
+                              const char **headers, struct arena *mem)
 {
     struct bytes name = plan_of(p)->server_name;
-    const char *at = strstr(q->url, "://");
+    const char *at = strstr(call->url, "://");
 
-    if (!name.len || !at || strncasecmp(q->url, "https", 5) != 0)
+    if (!name.len || !at || strncasecmp(call->url, "https", 5) != 0)
         return;
     const char *host = at + 3, *end = host + strcspn(host, "/?#");
     const char *bracket = memchr(host, ']', (size_t)(end - host));
@@ -58,29 +58,29 @@ static void apply_server_name(const struct checkplan *p, struct http_call *q, co
         memchr(bracket ? bracket : host, ':', (size_t)(end - (bracket ? bracket : host)));
     const char *host_end = colon ? colon : end;
 
-    q->connect_to = arena_printf(mem, "::%.*s:", (int)(host_end - host), host);
-    if (!has_host_header(q))
-        headers[q->headers_n++] = arena_printf(mem, "Host: %.*s", (int)(end - host), host);
-    q->url = arena_printf(mem, "https://" BYTES_FMT "%s", BYTES_ARG(name), host_end);
+    call->connect_to = arena_printf(mem, "::%.*s:", (int)(host_end - host), host);
+    if (!has_host_header(call))
+        headers[call->headers_n++] = arena_printf(mem, "Host: %.*s", (int)(end - host), host);
+    call->url = arena_printf(mem, "https://" BYTES_FMT "%s", BYTES_ARG(name), host_end);
 }
 
-static void build_http_call(const struct checkplan *p, struct http_call *q, struct arena *mem)
+static void build_http_call(const struct checkplan *p, struct http_call *call, struct arena *mem)
 {
     const struct check_plan *plan = plan_of(p);
     const char **headers = arena_array(mem, HEADERS_MAX, sizeof(*headers));
 
     for (uint32_t i = 0; i < plan->headers_n; i++)
-        headers[q->headers_n++] =
+        headers[call->headers_n++] =
             arena_printf(mem, BYTES_FMT ": " BYTES_FMT, BYTES_ARG(plan->headers[i].key),
                          BYTES_ARG(plan->headers[i].value));
-    q->headers = headers;
-    q->url = p->redirect_url ? p->redirect_url : arena_str(mem, plan->target);
-    apply_server_name(p, q, headers, mem);
+    call->headers = headers;
+    call->url = p->redirect_url ? p->redirect_url : arena_str(mem, plan->target);
+    apply_server_name(p, call, headers, mem);
     if (!keeps_method(p))
         return;
     if (plan->method.len)
-        q->method = arena_str(mem, plan->method);
-    q->body = plan->body;
+        call->method = arena_str(mem, plan->method);
+    call->body = plan->body;
 }
 
 static void put_varint(struct buf *out, size_t n)
@@ -111,7 +111,7 @@ static struct bytes encode_grpc_request(struct bytes service, struct arena *mem)
     return request;
 }
 
-static void build_grpc_call(const struct checkplan *p, struct http_call *q, struct arena *mem)
+static void build_grpc_call(const struct checkplan *p, struct http_call *call, struct arena *mem)
 {
     const char **headers = arena_array(mem, 3, sizeof(*headers));
     const struct check_plan *plan = plan_of(p);
@@ -122,15 +122,15 @@ static void build_grpc_call(const struct checkplan *p, struct http_call *q, stru
         service = bytes_of(slash + 1, target.len - (size_t)(slash - target.data) - 1);
         target.len = (size_t)(slash - target.data);
     }
-    q->url = arena_printf(mem, "%s://" BYTES_FMT GRPC_PATH, plan->tls ? "https" : "http",
-                          BYTES_ARG(target));
-    q->method = "POST";
-    headers[q->headers_n++] = "Content-Type: application/grpc";
-    headers[q->headers_n++] = "TE: trailers";
-    q->headers = headers;
-    apply_server_name(p, q, headers, mem);
-    q->body = encode_grpc_request(service, mem);
-    q->http2 = true;
+    call->url = arena_printf(mem, "%s://" BYTES_FMT GRPC_PATH, plan->tls ? "https" : "http",
+                             BYTES_ARG(target));
+    call->method = "POST";
+    headers[call->headers_n++] = "Content-Type: application/grpc";
+    headers[call->headers_n++] = "TE: trailers";
+    call->headers = headers;
+    apply_server_name(p, call, headers, mem);
+    call->body = encode_grpc_request(service, mem);
+    call->http2 = true;
 }
 
 /* Whether the check may connect to a link-local address: only with --check-other-hosts (`elsewhere`), or if the
@@ -141,25 +141,26 @@ static bool may_be_link_local(const struct checkplan *p)
     struct checktarget target;
     const char *why;
 
-    return p->effect->elsewhere || (checktarget_read(&target, plan_of(p), &why) == 0 &&
+    return p->effect->elsewhere || (checktarget_parse(&target, plan_of(p), &why) == 0 &&
                                     checktarget_is_link_local(target.host));
 }
 
 void *checkplan_start(struct checkplan *p, struct http_get *h, void *owner, const char **ret_why)
 {
     const struct check_plan *plan = plan_of(p);
-    struct http_call q = {.unverified = plan->unverified, .no_link_local = !may_be_link_local(p)};
+    struct http_call call = {.skip_tls_verify = plan->unverified,
+                             .no_link_local = !may_be_link_local(p)};
     struct arena mem = {0};
 
     if (plan->kind == RUN_KIND_HTTP) {
-        build_http_call(p, &q, &mem);
+        build_http_call(p, &call, &mem);
     } else if (plan->kind == RUN_KIND_GRPC) {
-        build_grpc_call(p, &q, &mem);
+        build_grpc_call(p, &call, &mem);
     } else {
-        q.url = arena_printf(&mem, "http://" BYTES_FMT, BYTES_ARG(plan->target));
-        q.connect_only = true;
+        call.url = arena_printf(&mem, "http://" BYTES_FMT, BYTES_ARG(plan->target));
+        call.connect_only = true;
     }
-    void *request = http_get_start(h, &q, owner, ret_why);
+    void *request = http_get_start(h, &call, owner, ret_why);
 
     arena_deinit(&mem);
     return request;
@@ -171,7 +172,7 @@ void *checkplan_start(struct checkplan *p, struct http_get *h, void *owner, cons
 static void put_excerpt(struct buf *text, struct bytes body)
 {
     struct arena mem = {0};
-    struct bytes line = wire_text_make(&mem, body, EXCERPT_MAX);
+    struct bytes line = wire_text_sanitize(&mem, body, EXCERPT_MAX);
 
     if (line.len)
         buf_printf(text, ": " BYTES_FMT, BYTES_ARG(line));
@@ -183,9 +184,9 @@ static bool is_same_host(struct bytes a, struct bytes b)
     struct checktarget x, y;
     const char *why;
 
-    return checktarget_read(&x, &(struct check_plan){.kind = RUN_KIND_HTTP, .target = a}, &why) ==
+    return checktarget_parse(&x, &(struct check_plan){.kind = RUN_KIND_HTTP, .target = a}, &why) ==
                0 &&
-           checktarget_read(&y, &(struct check_plan){.kind = RUN_KIND_HTTP, .target = b}, &why) ==
+           checktarget_parse(&y, &(struct check_plan){.kind = RUN_KIND_HTTP, .target = b}, &why) ==
                0 &&
            bytes_equal(x.host, y.host);
 }

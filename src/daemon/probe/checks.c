@@ -68,7 +68,7 @@ static void send_result(struct checks *s, const struct effect_check *effect, kit
         .warning = result->warning,
         .refused = result->refused,
         .took_us = clock_now_us() - started_us,
-        .text = wire_text_make(&r->mem, result->text, TEXT_MAX),
+        .text = wire_text_sanitize(&r->mem, result->text, TEXT_MAX),
     };
     actor_msg_send(s->pipe, r);
 }
@@ -107,13 +107,13 @@ static void watch_fd(struct checks *s, int fd, enum tag tag, uint32_t events)
 
 static void start_http(struct checks *s, struct check *c, struct arena *mem)
 {
-    const struct effect_check *w = c->effect;
+    const struct effect_check *e = c->effect;
     const char *why = "";
-    bool ipv6 = memchr(w->addr.data, ':', w->addr.len) != NULL;
-    bool slash = w->path.len > 0 && w->path.data[0] == '/';
+    bool ipv6 = memchr(e->addr.data, ':', e->addr.len) != NULL;
+    bool slash = e->path.len > 0 && e->path.data[0] == '/';
     char *url = arena_printf(mem, "http://%s" BYTES_FMT "%s:%u%s" BYTES_FMT, ipv6 ? "[" : "",
-                             BYTES_ARG(w->addr), ipv6 ? "]" : "", w->port, slash ? "" : "/",
-                             BYTES_ARG(w->path));
+                             BYTES_ARG(e->addr), ipv6 ? "]" : "", e->port, slash ? "" : "/",
+                             BYTES_ARG(e->path));
     c->request = http_get_start(s->http, &(struct http_call){.url = url}, c, &why);
     if (c->request == NULL)
         finish_check(s, c, false, "%s", why);
@@ -193,16 +193,16 @@ static void start_plan(struct checks *s, struct check *c, struct arena *mem)
 
 static void start_exec(struct checks *s, struct check *c, struct arena *mem)
 {
-    const struct effect_check *w = c->effect;
+    const struct effect_check *e = c->effect;
     struct exec_plan plan = {.data = s->data,
                              .kith_run = s->kith_run,
-                             .instance = w->instance,
-                             .argv = w->argv,
-                             .argv_n = w->argv_n,
-                             .timeout_ms = w->timeout_ms,
+                             .instance = e->instance,
+                             .argv = e->argv,
+                             .argv_n = e->argv_n,
+                             .timeout_ms = e->timeout_ms,
                              .open_files = s->open_files};
     char **argv, **env;
-    if (exec_plan(&plan, &argv, &env, mem))
+    if (exec_plan_build(&plan, &argv, &env, mem))
         run_program(s, c, argv, env);
     else
         finish_check(s, c, false, "the instance is not running");
@@ -219,7 +219,7 @@ static void count_requests(struct checks *s, struct check *c)
 
 static void finish_tcp(struct checks *s, struct check *c)
 {
-    int why = tcp_result(c->fd);
+    int why = tcp_connect_result(c->fd);
     if (why == 0)
         finish_check(s, c, true, "port %u accepts connections", c->effect->port);
     else
@@ -368,7 +368,7 @@ static void on_ready(struct checks *s, const struct epoll_event *e)
     enum tag tag = (enum tag)(e->data.u64 >> 32);
     struct check *c = tag == TAG_HTTP ? NULL : find_check_by_fd(s, fd);
     if (tag == TAG_HTTP)
-        http_get_ready(s->http, fd, e->events);
+        http_get_on_ready(s->http, fd, e->events);
     else if (c != NULL && tag == TAG_OUTPUT)
         check_output_read(&c->output);
     else if (c != NULL && tag == TAG_TCP)
@@ -432,7 +432,7 @@ static void poll_once(struct checks *s, struct pollset *p, bool *ret_end)
     int count = epoll_wait(s->epoll_fd, events, EVENTS_MAX, 0);
     for (int i = 0; i < count; i++)
         on_ready(s, &events[i]);
-    http_get_time(s->http, clock_now_us());
+    http_get_on_timer(s->http, clock_now_us());
     handle_http_responses(s);
     poll_exited(s);
     enforce_timeouts(s, clock_now_us());

@@ -79,7 +79,7 @@ static void count_socket(void *arg, uint16_t type, struct bytes payload)
 {
     struct count *count = arg;
     struct inet_diag_msg socket;
-    struct bytes attributes = netlink_header(payload, &socket, sizeof(socket));
+    struct bytes attributes = netlink_read_header(payload, &socket, sizeof(socket));
 
     count->n += type == SOCK_DIAG_BY_FAMILY && should_count(count->query, &socket, attributes);
 }

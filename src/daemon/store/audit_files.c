@@ -29,18 +29,19 @@ struct segments {
 
 /* ---- listing and reading segments ---- */
 
-static const char *segment_path(struct segments *p, const struct segment *segment)
+static const char *segment_path(struct segments *segs, const struct segment *segment)
 {
-    buf_reset(&p->path);
-    buf_printf(&p->path, "%s/%0*llu" SUFFIX, p->dir, DIGITS, (unsigned long long)segment->first);
-    return buf_cstr(&p->path);
+    buf_reset(&segs->path);
+    buf_printf(&segs->path, "%s/%0*llu" SUFFIX, segs->dir, DIGITS,
+               (unsigned long long)segment->first);
+    return buf_cstr(&segs->path);
 }
 
-static struct segment *add_segment(struct segments *p, struct segment segment)
+static struct segment *add_segment(struct segments *segs, struct segment segment)
 {
-    p->items = mem_grow(p->items, p->count + 1, sizeof(*p->items));
-    p->items[p->count] = segment;
-    return &p->items[p->count++];
+    segs->items = mem_grow(segs->items, segs->count + 1, sizeof(*segs->items));
+    segs->items[segs->count] = segment;
+    return &segs->items[segs->count++];
 }
 
 static int compare_segments(const void *a, const void *b)
@@ -72,26 +73,27 @@ static int segments_init(struct segments *ret, const char *dir)
     return 0;
 }
 
-static void segments_deinit(struct segments *p)
+static void segments_deinit(struct segments *segs)
 {
-    mem_free(p->items);
-    buf_deinit(&p->path);
-    buf_deinit(&p->text);
+    mem_free(segs->items);
+    buf_deinit(&segs->path);
+    buf_deinit(&segs->text);
 }
 
 /* Reads `len` bytes into segs->text, or fewer at the end of the file. Returns 0 or -errno. */
-static int read_at(struct segments *p, const struct segment *segment, uint64_t offset, size_t len)
+static int read_at(struct segments *segs, const struct segment *segment, uint64_t offset,
+                   size_t len)
 {
-    int fd = open(segment_path(p, segment), O_RDONLY | O_CLOEXEC), r = fd < 0 ? -errno : 0;
+    int fd = open(segment_path(segs, segment), O_RDONLY | O_CLOEXEC), r = fd < 0 ? -errno : 0;
     ssize_t got = 1;
 
-    buf_reset(&p->text);
-    buf_reserve(&p->text, len + 1);
-    while (r == 0 && got != 0 && p->text.len < len) {
-        got =
-            pread(fd, p->text.data + p->text.len, len - p->text.len, (off_t)(offset + p->text.len));
+    buf_reset(&segs->text);
+    buf_reserve(&segs->text, len + 1);
+    while (r == 0 && got != 0 && segs->text.len < len) {
+        got = pread(fd, segs->text.data + segs->text.len, len - segs->text.len,
+                    (off_t)(offset + segs->text.len));
         r = got < 0 && errno != EINTR ? -errno : 0;
-        p->text.len += got > 0 ? (size_t)got : 0;
+        segs->text.len += got > 0 ? (size_t)got : 0;
     }
     if (fd >= 0)
         close(fd);
@@ -99,12 +101,12 @@ static int read_at(struct segments *p, const struct segment *segment, uint64_t o
 }
 
 /* Reads up to `max_len` bytes that precede the offset `end`. */
-static int read_before(struct segments *p, const struct segment *segment, uint64_t end,
+static int read_before(struct segments *segs, const struct segment *segment, uint64_t end,
                        size_t max_len)
 {
     size_t len = end < max_len ? (size_t)end : max_len;
 
-    return read_at(p, segment, end - len, len);
+    return read_at(segs, segment, end - len, len);
 }
 
 /* Returns the length of `text` up to and including its last newline. */
@@ -129,20 +131,21 @@ static bool pop_last_line(struct bytes *rest, struct bytes *ret)
 
 /* Parses a segment's last complete line; *ret points into segs->text. Returns 0, -errno, or 1 if there is no such
  * line or it is not an audit line. */
-static int read_last_line(struct segments *p, const struct segment *segment, struct audit_line *ret)
+static int read_last_line(struct segments *segs, const struct segment *segment,
+                          struct audit_line *ret)
 {
-    int r = read_before(p, segment, segment->bytes, 2 * (size_t)AUDIT_LINE_MAX);
-    struct bytes rest = bytes_of(p->text.data, complete_lines_len(buf_bytes(&p->text))), line;
+    int r = read_before(segs, segment, segment->bytes, 2 * (size_t)AUDIT_LINE_MAX);
+    struct bytes rest = bytes_of(segs->text.data, complete_lines_len(buf_bytes(&segs->text))), line;
 
     return r ? r : !(pop_last_line(&rest, &line) && audit_line_read(ret, line));
 }
 
-static int read_newest_line(struct segments *p, struct audit_line *ret)
+static int read_newest_line(struct segments *segs, struct audit_line *ret)
 {
     int r = 1;
 
-    for (size_t i = p->count; r > 0 && i-- > 0;)
-        r = read_last_line(p, &p->items[i], ret);
+    for (size_t i = segs->count; r > 0 && i-- > 0;)
+        r = read_last_line(segs, &segs->items[i], ret);
     return r;
 }
 
@@ -151,33 +154,33 @@ static bool is_before(const struct audit_line *line, int64_t wall_ms)
     return bytes_compare(line->time, bytes_str(audit_time_of(wall_ms).s)) < 0;
 }
 
-int audit_files_last(struct buf *ret, const char *dir)
+int audit_files_read_last(struct buf *ret, const char *dir)
 {
     struct audit_line line;
-    struct segments p;
-    int r = segments_init(&p, dir);
+    struct segments segs;
+    int r = segments_init(&segs, dir);
 
-    if (r == 0 && (r = read_newest_line(&p, &line)) == 0)
+    if (r == 0 && (r = read_newest_line(&segs, &line)) == 0)
         buf_append(ret, line.text.data, line.text.len);
-    segments_deinit(&p);
+    segments_deinit(&segs);
     return r < 0 ? r : 0;
 }
 
 /* ---- adding ---- */
 
 /* Truncates a partial line left by a crash. That line is delivered again. */
-static int truncate_torn_line(struct segments *p, struct segment *segment)
+static int truncate_torn_line(struct segments *segs, struct segment *segment)
 {
-    for (uint64_t end = segment->bytes;; end -= p->text.len) {
-        int r = read_before(p, segment, end, 4096);
-        size_t good = complete_lines_len(buf_bytes(&p->text));
+    for (uint64_t end = segment->bytes;; end -= segs->text.len) {
+        int r = read_before(segs, segment, end, 4096);
+        size_t good = complete_lines_len(buf_bytes(&segs->text));
 
         if (r)
             return r;
-        if (!good && p->text.len)
+        if (!good && segs->text.len)
             continue;
-        end -= p->text.len - good;
-        if (end < segment->bytes && truncate(segment_path(p, segment), (off_t)end))
+        end -= segs->text.len - good;
+        if (end < segment->bytes && truncate(segment_path(segs, segment), (off_t)end))
             return -errno;
         segment->bytes = end;
         return 0;
@@ -186,11 +189,12 @@ static int truncate_torn_line(struct segments *p, struct segment *segment)
 
 /* Advances *lines past the lines that are already stored. Sets *ret_out_of_sequence if the next line's number does
  * not continue the log. */
-static int skip_stored_lines(struct segments *p, struct bytes *lines, uint64_t *ret_out_of_sequence)
+static int skip_stored_lines(struct segments *segs, struct bytes *lines,
+                             uint64_t *ret_out_of_sequence)
 {
     struct bytes rest = *lines, line;
     struct audit_line last, first;
-    int r = read_newest_line(p, &last);
+    int r = read_newest_line(segs, &last);
 
     while (r == 0 && audit_line_next(&rest, &line)) {
         if (bytes_equal(line, last.text))
@@ -203,7 +207,7 @@ static int skip_stored_lines(struct segments *p, struct bytes *lines, uint64_t *
     return r < 0 ? r : 0;
 }
 
-static bool is_segment_full(struct segments *p, const struct segment *segment,
+static bool is_segment_full(struct segments *segs, const struct segment *segment,
                             const struct effect_audit *e, int64_t wall_ms)
 {
     struct audit_line first;
@@ -211,79 +215,79 @@ static bool is_segment_full(struct segments *p, const struct segment *segment,
 
     if (e->size_bytes && segment->bytes >= e->size_bytes / AUDIT_FILES_SEGMENTS)
         return true;
-    if (!e->age_ms || read_at(p, segment, 0, AUDIT_LINE_MAX) != 0)
+    if (!e->age_ms || read_at(segs, segment, 0, AUDIT_LINE_MAX) != 0)
         return false;
-    struct bytes rest = buf_bytes(&p->text);
+    struct bytes rest = buf_bytes(&segs->text);
 
     return audit_line_next(&rest, &line) && audit_line_read(&first, line) &&
            is_before(&first, wall_ms - (int64_t)(e->age_ms / AUDIT_FILES_SEGMENTS));
 }
 
 /* Appends as many lines as fit into one segment, and advances *lines. */
-static int append_to_segment(struct segments *p, struct bytes *lines, const struct effect_audit *e,
-                             int64_t wall_ms)
+static int append_to_segment(struct segments *segs, struct bytes *lines,
+                             const struct effect_audit *e, int64_t wall_ms)
 {
-    struct segment *segment = p->count ? &p->items[p->count - 1] : NULL;
+    struct segment *segment = segs->count ? &segs->items[segs->count - 1] : NULL;
     struct bytes all = *lines, line;
     struct audit_line first;
 
     if (!audit_line_next(lines, &line) || !audit_line_read(&first, line))
         return -EBADMSG;
-    if (!segment || (first.number > segment->first && is_segment_full(p, segment, e, wall_ms)))
-        segment = add_segment(p, (struct segment){.first = first.number});
+    if (!segment || (first.number > segment->first && is_segment_full(segs, segment, e, wall_ms)))
+        segment = add_segment(segs, (struct segment){.first = first.number});
     while (lines->len && (!e->size_bytes || segment->bytes + all.len - lines->len <
                                                 e->size_bytes / AUDIT_FILES_SEGMENTS))
         (void)audit_line_next(lines, &line);
     all.len -= lines->len;
     segment->bytes += all.len;
-    return file_append(segment_path(p, segment), all, 0600);
+    return file_append(segment_path(segs, segment), all, 0600);
 }
 
-static int add_lines(struct segments *p, const struct effect_audit *e, int64_t wall_ms,
+static int add_lines(struct segments *segs, const struct effect_audit *e, int64_t wall_ms,
                      uint64_t *ret_out_of_sequence)
 {
     struct bytes lines = e->lines;
-    int r = p->count ? truncate_torn_line(p, &p->items[p->count - 1])
-                     : file_make_directory(p->dir, 0700);
+    int r = segs->count ? truncate_torn_line(segs, &segs->items[segs->count - 1])
+                        : file_make_directory(segs->dir, 0700);
 
-    if (r == 0 && !p->count)
-        r = file_sync_directory_of(p->dir);
+    if (r == 0 && !segs->count)
+        r = file_sync_directory_of(segs->dir);
     if (r == 0)
-        r = skip_stored_lines(p, &lines, ret_out_of_sequence);
+        r = skip_stored_lines(segs, &lines, ret_out_of_sequence);
     while (r == 0 && lines.len)
-        r = append_to_segment(p, &lines, e, wall_ms);
-    buf_reset(&p->path);
-    buf_printf(&p->path, "%s/" AUDIT_FILES_HEAD, p->dir);
-    return r ? r : file_write(buf_cstr(&p->path), e->head, 0600);
+        r = append_to_segment(segs, &lines, e, wall_ms);
+    buf_reset(&segs->path);
+    buf_printf(&segs->path, "%s/" AUDIT_FILES_HEAD, segs->dir);
+    return r ? r : file_write(buf_cstr(&segs->path), e->head, 0600);
 }
 
 /* ---- rotation ---- */
 
-static int remove_before(struct segments *p, uint64_t number)
+static int remove_before(struct segments *segs, uint64_t number)
 {
-    while (p->count > 1 && p->items[1].first <= number) {
-        if (unlink(segment_path(p, &p->items[0])) && errno != ENOENT)
+    while (segs->count > 1 && segs->items[1].first <= number) {
+        if (unlink(segment_path(segs, &segs->items[0])) && errno != ENOENT)
             return -errno;
-        memmove(p->items, p->items + 1, --p->count * sizeof(*p->items));
+        memmove(segs->items, segs->items + 1, --segs->count * sizeof(*segs->items));
     }
     return 0;
 }
 
-static uint64_t first_to_keep(struct segments *p, const struct effect_audit *e, int64_t wall_ms)
+static uint64_t first_to_keep(struct segments *segs, const struct effect_audit *e, int64_t wall_ms)
 {
     uint64_t bytes = 0, first = 0;
     struct audit_line last;
 
-    for (size_t i = 0; i < p->count; i++)
-        bytes += p->items[i].bytes;
-    for (size_t i = 0; i < p->count; bytes -= p->items[i++].bytes) {
-        bool newest = i + 1 == p->count;
+    for (size_t i = 0; i < segs->count; i++)
+        bytes += segs->items[i].bytes;
+    for (size_t i = 0; i < segs->count; bytes -= segs->items[i++].bytes) {
+        bool newest = i + 1 == segs->count;
 
         if (!newest && e->size_bytes && bytes > e->size_bytes)
-            first = p->items[i + 1].first;
-        else if (e->age_ms && read_last_line(p, &p->items[i], &last) == 0 &&
+            first = segs->items[i + 1].first;
+        else if (e->age_ms && read_last_line(segs, &segs->items[i], &last) == 0 &&
                  is_before(&last, wall_ms - (int64_t)e->age_ms))
-            first = newest ? last.number + 1 : p->items[i + 1].first;
+            first = newest ? last.number + 1 : segs->items[i + 1].first;
         else
             break;
     }
@@ -293,17 +297,17 @@ static uint64_t first_to_keep(struct segments *p, const struct effect_audit *e, 
 int audit_files_add(const char *dir, const struct effect_audit *e, int64_t wall_ms,
                     struct audit_files_added *ret)
 {
-    struct segments p;
+    struct segments segs;
     uint64_t out_of_sequence = 0;
-    int r = segments_init(&p, dir);
+    int r = segments_init(&segs, dir);
 
     if (r == 0 && e->lines.len)
-        r = add_lines(&p, e, wall_ms, &out_of_sequence);
+        r = add_lines(&segs, e, wall_ms, &out_of_sequence);
     if (r == 0)
-        r = remove_before(&p, e->kept_from);
-    *ret = r == 0 ? (struct audit_files_added){first_to_keep(&p, e, wall_ms), out_of_sequence}
+        r = remove_before(&segs, e->kept_from);
+    *ret = r == 0 ? (struct audit_files_added){first_to_keep(&segs, e, wall_ms), out_of_sequence}
                   : (struct audit_files_added){0};
-    segments_deinit(&p);
+    segments_deinit(&segs);
     return r;
 }
 

@@ -34,7 +34,7 @@ int audit_files_add(const char *dir, const struct effect_audit *e, int64_t wall_
                     struct audit_files_added *ret);
 
 /* Appends the log's last complete line, if any, to *ret. Returns 0 or -errno. */
-int audit_files_last(struct buf *ret, const char *dir);
+int audit_files_read_last(struct buf *ret, const char *dir);
 
 enum { AUDIT_FILES_ROTATED = 1 };
 

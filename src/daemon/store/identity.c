@@ -24,7 +24,7 @@ void identity_random(void *out, size_t len)
     }
 }
 
-struct ulid identity_fresh_id(int64_t wall_ms)
+struct ulid identity_new_id(int64_t wall_ms)
 {
     struct ulid id;
 
@@ -39,7 +39,7 @@ static int create_identity(struct identity *ret, const char *dir, const char *pa
 {
     struct buf text = {0};
 
-    *ret = (struct identity){.id = identity_fresh_id(wall_ms), .made_ms = wall_ms};
+    *ret = (struct identity){.id = identity_new_id(wall_ms), .made_ms = wall_ms};
     identity_random(&ret->seed, sizeof(ret->seed));
     buf_str(
         &text,

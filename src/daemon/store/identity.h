@@ -24,6 +24,6 @@ int identity_open(struct identity *ret, const char *dir, int64_t wall_ms, struct
 void identity_random(void *out, size_t len);
 
 /* Returns a random ULID with the timestamp `wall_ms`. */
-struct ulid identity_fresh_id(int64_t wall_ms);
+struct ulid identity_new_id(int64_t wall_ms);
 
 #endif

@@ -22,7 +22,7 @@ static void read_text(const char *path, char *ret, size_t size)
         close(fd);
 }
 
-struct lookup_boot lookup_boot_now(void)
+struct lookup_boot lookup_read_boot_id(void)
 {
     struct lookup_boot boot = {{0, 0}};
     char text[64];

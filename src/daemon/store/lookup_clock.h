@@ -11,7 +11,7 @@ struct lookup_boot {
     uint64_t id[2]; /* the kernel's boot id; zero if unavailable */
 };
 
-struct lookup_boot lookup_boot_now(void);
+struct lookup_boot lookup_read_boot_id(void);
 int64_t lookup_boot_us(void); /* no system call on the usual clock sources */
 int64_t lookup_wall_us(void);
 int64_t lookup_mono_us(void);     /* since boot, excluding suspension */

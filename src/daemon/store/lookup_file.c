@@ -409,7 +409,7 @@ const struct lookup_table *lookup_file_table(const struct lookup_file *f)
     return &f->table;
 }
 
-void lookup_file_trace(struct lookup_file *f, lookup_trace *trace, void *arg)
+void lookup_file_set_trace(struct lookup_file *f, lookup_trace *trace, void *arg)
 {
     f->table.trace = trace;
     f->table.trace_arg = arg;

@@ -54,6 +54,6 @@ int lookup_file_publish(struct lookup_file *f);
 void lookup_file_heartbeat(struct lookup_file *f);
 
 const struct lookup_table *lookup_file_table(const struct lookup_file *f); /* for tests */
-void lookup_file_trace(struct lookup_file *f, lookup_trace *trace, void *arg);
+void lookup_file_set_trace(struct lookup_file *f, lookup_trace *trace, void *arg);
 
 #endif

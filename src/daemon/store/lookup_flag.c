@@ -19,8 +19,9 @@ static int evaluate_row(const struct lookup_row_ref *row, struct flag_context *s
     return 0;
 }
 
-int lookup_flag(const struct lookup_map *m, const struct lookup_name *name,
-                struct flag_context *subject, struct flag_choice *ret, char *text, size_t size)
+int lookup_flag_evaluate(const struct lookup_map *m, const struct lookup_name *name,
+                         struct flag_context *subject, struct flag_choice *ret, char *text,
+                         size_t size)
 {
     struct lookup_row_ref row;
     int problem;
@@ -30,7 +31,7 @@ int lookup_flag(const struct lookup_map *m, const struct lookup_name *name,
         if (problem)
             return problem;
         problem = evaluate_row(&row, subject, ret, text, size);
-    } while (!lookup_unchanged(&row));
+    } while (!lookup_is_unchanged(&row));
     return problem;
 }
 
@@ -40,11 +41,12 @@ static bool read_flag_name(const struct lookup_map *m, uint64_t slot, char *ret)
     bool is_flag;
 
     do {
-        if (lookup_at(m, slot, &row))
+        if (lookup_row_at(m, slot, &row))
             return false;
         is_flag = lookup_text_equals(&row, lookup_row_space(&row), FLAG_SPACE, 1) &&
-                  row.name_len <= LOOKUP_NAME_MAX && lookup_text(&row, lookup_row_name(&row), ret);
-    } while (!lookup_unchanged(&row));
+                  row.name_len <= LOOKUP_NAME_MAX &&
+                  lookup_copy_text(&row, lookup_row_name(&row), ret);
+    } while (!lookup_is_unchanged(&row));
     return is_flag;
 }
 

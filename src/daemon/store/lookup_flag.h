@@ -7,8 +7,9 @@
 /* Evaluates the flag for `subject` on a consistent snapshot, and copies as much of the value's text as fits into
  * `size` (flag_copy_text()). Sets subject->now_ms if a rule depends on the time. Returns 0, LOOKUP_NONE or
  * LOOKUP_TORN. */
-int lookup_flag(const struct lookup_map *m, const struct lookup_name *name,
-                struct flag_context *subject, struct flag_choice *ret, char *text, size_t size);
+int lookup_flag_evaluate(const struct lookup_map *m, const struct lookup_name *name,
+                         struct flag_context *subject, struct flag_choice *ret, char *text,
+                         size_t size);
 
 /* Iterates over the names of flags, including deleted ones. Start with *at = 0. Returns false after the last. */
 bool lookup_flag_next(const struct lookup_map *m, uint64_t *at,

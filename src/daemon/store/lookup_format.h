@@ -79,9 +79,9 @@ enum lookup_row {
     LOOKUP_ROW_ALIGN = 8     /* words */
 };
 
-#define LOOKUP_ROW_GONE  (UINT64_C(1) << 16) /* flag in NAMES: the row is a tombstone */
-#define LOOKUP_ROW_OTHER (UINT64_C(1) << 17) /* not a service's basic row: see below */
-#define LOOKUP_ROW_NONE  (LOOKUP_ROW_GONE | LOOKUP_ROW_OTHER) /* mask: not a live service */
+#define LOOKUP_ROW_GONE       (UINT64_C(1) << 16) /* flag in NAMES: the row is a tombstone */
+#define LOOKUP_ROW_OTHER      (UINT64_C(1) << 17) /* not a service's basic row: see below */
+#define LOOKUP_ROW_NO_SERVICE (LOOKUP_ROW_GONE | LOOKUP_ROW_OTHER) /* mask: not a live service */
 
 /* Word offsets in an endpoint. Endpoints are sorted nearest first. An instance is listed once for each of its ports. */
 enum lookup_endpoint_words {

@@ -74,7 +74,7 @@ static int read_header(struct lookup_map *m)
  * shutdown. */
 static int check_file_boot(struct lookup_map *m)
 {
-    struct lookup_boot boot = lookup_boot_now();
+    struct lookup_boot boot = lookup_read_boot_id();
     const uint64_t *written = &m->words[LOOKUP_AT_BOOT];
     bool other_boot = boot.id[0] != written[0] || boot.id[1] != written[1];
 
@@ -125,14 +125,14 @@ void lookup_map_close(struct lookup_map *m)
     *m = (struct lookup_map){0};
 }
 
-bool lookup_map_replaced(const struct lookup_map *m, const char *path)
+bool lookup_map_is_replaced(const struct lookup_map *m, const char *path)
 {
     struct stat st;
 
     return stat(path, &st) == 0 && (st.st_dev != m->dev || st.st_ino != m->ino);
 }
 
-bool lookup_map_retired(const struct lookup_map *m)
+bool lookup_map_is_retired(const struct lookup_map *m)
 {
     return lookup_get(&m->words[LOOKUP_AT_RETIRED]) != 0;
 }
@@ -170,7 +170,7 @@ static bool read_row_header(struct lookup_row_ref *row)
     row->endpoints = (uint32_t)(size >> 32);
     row->space_len = (uint8_t)names;
     row->name_len = (uint8_t)(names >> 8);
-    row->gone = names & LOOKUP_ROW_NONE;
+    row->gone = names & LOOKUP_ROW_NO_SERVICE;
     row->endpoints_at = (uint32_t)(LOOKUP_ROW_HEAD + lookup_words_of(row->space_len) +
                                    lookup_words_of(row->name_len));
     return row->stamp && row->words <= LOOKUP_ROW_MAX &&
@@ -197,13 +197,13 @@ static int load_row(const struct lookup_map *m, const uint64_t *slot, struct loo
             return LOOKUP_TORN;
         ret->end = m->words + m->file_words;
         ret->slot = slot;
-        ret->pointer = pointer;
+        ret->slot_value = pointer;
         ret->at = m->words + at;
         prefetch_row(ret->at, lookup_slot_units(pointer));
         ret->stamp = lookup_get_acquire(&ret->at[LOOKUP_ROW_STAMP]);
         if (read_row_header(ret))
             return 0;
-        if (lookup_unchanged(ret))
+        if (lookup_is_unchanged(ret))
             return LOOKUP_TORN;
     }
     return LOOKUP_TORN;
@@ -239,7 +239,7 @@ static int find_row(const struct lookup_map *m, const struct lookup_name *name,
                 return problem;
             if (has_name(ret, name))
                 return 0;
-            if (!lookup_unchanged(ret)) {
+            if (!lookup_is_unchanged(ret)) {
                 tries++;
                 continue;
             }
@@ -257,7 +257,7 @@ int lookup_find(const struct lookup_map *m, const struct lookup_name *name,
     return find_row(m, name, ret);
 }
 
-int lookup_at(const struct lookup_map *m, uint64_t i, struct lookup_row_ref *ret)
+int lookup_row_at(const struct lookup_map *m, uint64_t i, struct lookup_row_ref *ret)
 {
     const uint64_t *slot = slot_of(m, i);
 
@@ -298,7 +298,7 @@ int lookup_map_verify(const struct lookup_map *m)
 {
     for (uint64_t i = 0; i < m->slots; i++) {
         struct lookup_row_ref row;
-        int problem = lookup_at(m, i, &row);
+        int problem = lookup_row_at(m, i, &row);
 
         if (problem == LOOKUP_NONE)
             continue;

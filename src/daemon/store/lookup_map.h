@@ -7,10 +7,10 @@
  *
  *     do {
  *         problem = lookup_find(map, ..., &row);
- *         ... lookup_endpoint(&row, i, &endpoint), lookup_text(&row, ...): copies
- *     } while (!problem && !lookup_unchanged(&row));
+ *         ... lookup_endpoint(&row, i, &endpoint), lookup_copy_text(&row, ...): copies
+ *     } while (!problem && !lookup_is_unchanged(&row));
  *
- * The copies are valid only once lookup_unchanged() returns true; before that they may be inconsistent.
+ * The copies are valid only once lookup_is_unchanged() returns true; before that they may be inconsistent.
  *
  * Needs only libc, because it is a part of libkith.
  */
@@ -43,9 +43,9 @@ int lookup_map_open(struct lookup_map *ret, const char *path);
 void lookup_map_close(struct lookup_map *m);
 
 /* True if `path` now names a different file. False if it does not exist. */
-bool lookup_map_replaced(const struct lookup_map *m, const char *path);
+bool lookup_map_is_replaced(const struct lookup_map *m, const char *path);
 /* True if the daemon has marked the file as superseded. */
-bool lookup_map_retired(const struct lookup_map *m);
+bool lookup_map_is_retired(const struct lookup_map *m);
 
 /* lookup_map_age_us() returns the time since the daemon's last heartbeat, never negative. Ages below LOOKUP_FRESH_US
  * use a coarse clock that lags by a few milliseconds. */
@@ -81,7 +81,7 @@ static inline void lookup_prefetch(const struct lookup_map *m, uint64_t hash)
 int lookup_find(const struct lookup_map *m, const struct lookup_name *name,
                 struct lookup_row_ref *ret);
 /* Gets the row in slot i < m->slots. Returns 0, LOOKUP_NONE for an empty slot, or LOOKUP_TORN. */
-int lookup_at(const struct lookup_map *m, uint64_t i, struct lookup_row_ref *ret);
+int lookup_row_at(const struct lookup_map *m, uint64_t i, struct lookup_row_ref *ret);
 /* Returns the word that a watcher waits on, which changes with the service. If the service has no row, the word is a
  * counter that changes when this name, or another in the same hash bucket, is added. */
 const uint64_t *lookup_watch_word(const struct lookup_map *m, const struct lookup_name *name);

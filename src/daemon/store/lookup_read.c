@@ -18,8 +18,8 @@ static int copy_row(const struct lookup_row_ref *row, struct arena *mem, struct 
 
     for (uint32_t i = 0; i < row->words; i++)
         words[i] = lookup_get(&row->at[i]);
-    *changed = !lookup_unchanged(row);
-    *ret = (struct row_copy){.row = *row, .flags = words[LOOKUP_ROW_NAMES] & LOOKUP_ROW_NONE};
+    *changed = !lookup_is_unchanged(row);
+    *ret = (struct row_copy){.row = *row, .flags = words[LOOKUP_ROW_NAMES] & LOOKUP_ROW_NO_SERVICE};
     ret->row.at = words;
     ret->row.end = words + row->words;
     return !*changed && (row->space_len > LOOKUP_NAME_MAX || row->name_len > LOOKUP_NAME_MAX)
@@ -125,8 +125,8 @@ static bool read_endpoint(const struct row_copy *c, uint32_t i, struct lookup_en
         !read_ref(c, ref->port_name, &ret->port_name) ||
         !read_ref(c, ref->node_name, &ret->node_name))
         return false;
-    lookup_id(ref, LOOKUP_ENDPOINT_INSTANCE, ret->instance.b);
-    lookup_id(ref, LOOKUP_ENDPOINT_NODE, ret->node.b);
+    lookup_copy_id(ref, LOOKUP_ENDPOINT_INSTANCE, ret->instance.b);
+    lookup_copy_id(ref, LOOKUP_ENDPOINT_NODE, ret->node.b);
     ret->port = ref->port;
     ret->weight = ref->weight;
     ret->distance_us = ref->distance_us;
@@ -381,8 +381,8 @@ static int copy_next_row(const struct lookup_map *m, uint64_t *at, struct arena 
         int problem = 0;
 
         for (int tries = 0; changed && problem == 0 && tries < TRIES_MAX; tries++) {
-            problem = lookup_at(m, *at, &row);
-            if (problem == 0 && !wanted(&row) && lookup_unchanged(&row))
+            problem = lookup_row_at(m, *at, &row);
+            if (problem == 0 && !wanted(&row) && lookup_is_unchanged(&row))
                 problem = LOOKUP_NONE;
             if (problem == 0)
                 problem = copy_row(&row, mem, ret, &changed);

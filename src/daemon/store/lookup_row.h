@@ -2,8 +2,8 @@
 #define KITH_STORE_LOOKUP_ROW_H
 /*
  * Reads one row of a lookup file (lookup_format.h) in place, while the writer may be overwriting it. As with a seqlock,
- * copies are valid only once lookup_unchanged() confirms them. Before that they may be inconsistent, so every offset is
- * checked against the row's bounds.
+ * copies are valid only once lookup_is_unchanged() confirms them. Before that they may be inconsistent, so every offset
+ * is checked against the row's bounds.
  *
  * These functions are inline because they are the hot path of a lookup.
  */
@@ -16,7 +16,7 @@
 struct lookup_row_ref {  /* a snapshot of a row's header; the pointers lead into the map */
     const uint64_t *end; /* end of the mapped file */
     const uint64_t *slot, *at;
-    uint64_t pointer, stamp; /* the slot's value and the row's STAMP when found */
+    uint64_t slot_value, stamp; /* the slot's value and the row's STAMP when found */
     uint32_t words, endpoints;
     uint32_t endpoints_at; /* in words from the row's start */
     uint8_t space_len, name_len;
@@ -41,12 +41,12 @@ struct lookup_endpoint_ref {
 #define lookup_buffer_size(len) (((size_t)(len) + 8) / 8 * 8)
 
 /* True if the row has not been replaced since it was found, so that all data read from it is consistent. */
-static inline bool lookup_unchanged(const struct lookup_row_ref *row)
+static inline bool lookup_is_unchanged(const struct lookup_row_ref *row)
 {
     __atomic_thread_fence(__ATOMIC_ACQUIRE);
     /* Read the slot first: if another row has reused the same block meanwhile, the second load sees the changed
      * stamp. */
-    return lookup_get_acquire(row->slot) == row->pointer &&
+    return lookup_get_acquire(row->slot) == row->slot_value &&
            lookup_get(&row->at[LOOKUP_ROW_STAMP]) == row->stamp;
 }
 
@@ -83,8 +83,8 @@ static inline bool lookup_endpoint(const struct lookup_row_ref *row, uint32_t i,
 
 /* Copies the 16 bytes of the instance's or the node's ULID straight from the file. Through an intermediate struct,
  * the compiler would read two 8-byte stores back with one load, causing a store-forwarding stall. */
-static inline void lookup_id(const struct lookup_endpoint_ref *endpoint,
-                             enum lookup_endpoint_words which, uint8_t *ret)
+static inline void lookup_copy_id(const struct lookup_endpoint_ref *endpoint,
+                                  enum lookup_endpoint_words which, uint8_t *ret)
 {
     for (unsigned k = 0; k < 2; k++) {
         uint64_t word = lookup_get(&endpoint->at[which + k]);
@@ -93,12 +93,12 @@ static inline void lookup_id(const struct lookup_endpoint_ref *endpoint,
     }
 }
 
-/* lookup_text() copies a string and a NUL. `ret` needs lookup_buffer_size() bytes, and at least
+/* lookup_copy_text() copies a string and a NUL. `ret` needs lookup_buffer_size() bytes, and at least
  * LOOKUP_TEXT_BUFFER_MIN; the bytes after the NUL are arbitrary. Most addresses and names take one or two words, so
  * two are always copied, which avoids an unpredictable branch. */
 #define LOOKUP_TEXT_BUFFER_MIN 17
-static inline bool lookup_text(const struct lookup_row_ref *row, struct lookup_text_ref text,
-                               char *ret)
+static inline bool lookup_copy_text(const struct lookup_row_ref *row, struct lookup_text_ref text,
+                                    char *ret)
 {
     if (text.len <= 16 && lookup_in_bounds(row, text.at, 2)) {
         for (unsigned i = 0; i < 2; i++) {

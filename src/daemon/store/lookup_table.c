@@ -63,7 +63,7 @@ struct lookup_shape lookup_shape_for(uint64_t rows, uint64_t live_words)
 
 static void fill_header(struct lookup_table *t, const struct lookup_map *m)
 {
-    struct lookup_boot boot = lookup_boot_now();
+    struct lookup_boot boot = lookup_read_boot_id();
     uint64_t fixed[LOOKUP_FIXED_WORDS] = {
         [LOOKUP_AT_MAGIC] = LOOKUP_MAGIC,       [LOOKUP_AT_VERSION] = LOOKUP_VERSION,
         [LOOKUP_AT_FILE_WORDS] = m->file_words, [LOOKUP_AT_SLOTS_AT] = m->slots_at,
@@ -236,12 +236,13 @@ static uint64_t find_empty_slot(const struct lookup_table *t, uint64_t hash)
 
 static void update_counters(struct lookup_table *t, const uint64_t *previous, const uint64_t *row)
 {
-    uint64_t old_flags = previous ? previous[LOOKUP_ROW_NAMES] : LOOKUP_ROW_NONE;
+    uint64_t old_flags = previous ? previous[LOOKUP_ROW_NAMES] : LOOKUP_ROW_NO_SERVICE;
     uint64_t new_flags = row[LOOKUP_ROW_NAMES];
 
-    if (!(old_flags & LOOKUP_ROW_NONE) != !(new_flags & LOOKUP_ROW_NONE))
+    if (!(old_flags & LOOKUP_ROW_NO_SERVICE) != !(new_flags & LOOKUP_ROW_NO_SERVICE))
         put_word(t, LOOKUP_AT_SERVICES,
-                 t->words[LOOKUP_AT_SERVICES] + (new_flags & LOOKUP_ROW_NONE ? UINT64_MAX : 1));
+                 t->words[LOOKUP_AT_SERVICES] +
+                     (new_flags & LOOKUP_ROW_NO_SERVICE ? UINT64_MAX : 1));
     if (!(old_flags & LOOKUP_ROW_GONE) != !(new_flags & LOOKUP_ROW_GONE))
         t->rows += new_flags & LOOKUP_ROW_GONE ? UINT64_MAX : 1;
     if (row[LOOKUP_ROW_STAMP] > t->words[LOOKUP_AT_INDEX])

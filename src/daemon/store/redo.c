@@ -250,7 +250,8 @@ static int compare_numbered(const void *a, const void *b)
     return order ? order : (x->number > y->number) - (x->number < y->number);
 }
 
-size_t redo_sorted(const struct redo_content *contents, size_t contents_n, struct store_write **ret)
+size_t redo_merge_writes(const struct redo_content *contents, size_t contents_n,
+                         struct store_write **ret)
 {
     size_t all = 0, count = 0;
 

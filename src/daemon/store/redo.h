@@ -62,8 +62,8 @@ void redo_content_deinit(struct redo_content *c);
 
 /* Merges the writes of `contents`, which are given oldest first, and keeps only the last write of each key. The
  * result is sorted by key, with replicated records before local ones. Returns its length; the caller frees *ret. */
-size_t redo_sorted(const struct redo_content *contents, size_t contents_n,
-                   struct store_write **ret);
+size_t redo_merge_writes(const struct redo_content *contents, size_t contents_n,
+                         struct store_write **ret);
 int redo_compare(const struct store_write *a, const struct store_write *b);
 
 #endif

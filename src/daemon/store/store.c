@@ -81,7 +81,7 @@ static int format_rc_error(const struct store *s, struct buf *why, int rc)
 
 static int set_last_error(struct store *s, int rc)
 {
-    return format_rc_error(s, &s->why, rc);
+    return format_rc_error(s, &s->last_error, rc);
 }
 
 /* Rejects a file that ends before its last used page, because reading that page would raise SIGBUS. */
@@ -105,7 +105,7 @@ static int put_metadata(struct store *s, MDB_txn *txn, const char *name, const v
 {
     MDB_val key = {strlen(name), (void *)(uintptr_t)name}, value = {len, (void *)(uintptr_t)data};
 
-    return mdb_put(txn, s->about, &key, &value, 0);
+    return mdb_put(txn, s->metadata, &key, &value, 0);
 }
 
 /* Returns false if the key is absent, or its value is not `len` bytes long. */
@@ -113,7 +113,7 @@ static bool get_metadata(struct store *s, MDB_txn *txn, const char *name, void *
 {
     MDB_val key = {strlen(name), (void *)(uintptr_t)name}, value;
 
-    if (mdb_get(txn, s->about, &key, &value) || value.mv_size != len)
+    if (mdb_get(txn, s->metadata, &key, &value) || value.mv_size != len)
         return false;
     memcpy(ret, value.mv_data, len);
     return true;
@@ -161,7 +161,7 @@ static int open_table_handles(struct store *s, MDB_txn *txn, bool *ret_fresh)
     *ret_fresh = stat_.ms_entries == 0;
     unsigned flags = *ret_fresh ? MDB_CREATE : 0;
 
-    if ((rc = mdb_dbi_open(txn, "about", flags, &s->about)) == 0 &&
+    if ((rc = mdb_dbi_open(txn, "about", flags, &s->metadata)) == 0 &&
         (rc = mdb_dbi_open(txn, "record", flags, &s->record)) == 0)
         rc = mdb_dbi_open(txn, "local", flags, &s->local);
     return rc;
@@ -227,7 +227,7 @@ static int recover_log_state(struct store *s, const struct redo_content *c)
     uint64_t first = s->sealed ? c[older].first : c[newer].first;
 
     if (first > s->checkpointed + 1 || (s->sealed && c[newer].first != s->sealed_last + 1))
-        return store_format_error(s, &s->why, STORE_TORN, "older than its log");
+        return store_format_error(s, &s->last_error, STORE_TORN, "older than its log");
     atomic_store(&s->redo_bytes[newer], s->redo[newer].end);
     atomic_store(&s->redo_bytes[older], s->sealed ? c[older].end : 0);
     return 0;
@@ -272,7 +272,7 @@ static int take_lock(struct store *s, const char *dir)
     if (r < 0)
         return set_last_error(s, -r);
     buf_printf(&what, "another kithd has this data directory open (process %ld)", pid);
-    r = store_format_error(s, &s->why, STORE_LOCKED, buf_cstr(&what));
+    r = store_format_error(s, &s->last_error, STORE_LOCKED, buf_cstr(&what));
     buf_deinit(&what);
     return r;
 }
@@ -288,7 +288,7 @@ int store_open(struct store **ret, const char *dir, struct buf *why)
     int problem = r ? set_last_error(s, -r) : take_lock(s, dir);
 
     if (!problem)
-        problem = store_open_env(s, &s->why);
+        problem = store_open_env(s, &s->last_error);
     if (!problem)
         problem = open_redo(s, dir);
     *ret = problem ? NULL : s;
@@ -309,7 +309,7 @@ void store_close(struct store *s)
     if (s->lock_fd >= 0)
         close(s->lock_fd);
     buf_deinit(&s->path);
-    buf_deinit(&s->why);
+    buf_deinit(&s->last_error);
     mem_free(s);
 }
 
@@ -408,9 +408,9 @@ int store_load(struct store *s, struct store_content *ret)
 
     if (rc) {
         store_load_end(s);
-        return store_format_error(s, &s->why, STORE_BROKEN, mdb_strerror(rc));
+        return store_format_error(s, &s->last_error, STORE_BROKEN, mdb_strerror(rc));
     }
-    l.overlay.count = redo_sorted(s->loaded, 2, &l.overlay.writes);
+    l.overlay.count = redo_merge_writes(s->loaded, 2, &l.overlay.writes);
     mdb_stat(s->read_txn, s->record, &records);
     mdb_stat(s->read_txn, s->local, &locals);
     s->records = mem_alloc((records.ms_entries + l.overlay.count + 1) * sizeof(*s->records));
@@ -421,7 +421,7 @@ int store_load(struct store *s, struct store_content *ret)
     mem_free(l.overlay.writes);
     if (rc) {
         store_load_end(s);
-        return store_format_error(s, &s->why, STORE_BROKEN, mdb_strerror(rc));
+        return store_format_error(s, &s->last_error, STORE_BROKEN, mdb_strerror(rc));
     }
     *ret = (struct store_content){s->records, l.records_n, s->locals, l.locals_n};
     return 0;
@@ -448,7 +448,7 @@ int store_write(struct store *s, const struct effect_store *const *batches, size
 
     assert(!s->read_txn);
     if (r->end >= STORE_REDO_MAX)
-        return store_format_error(s, &s->why, STORE_FULL,
+        return store_format_error(s, &s->last_error, STORE_FULL,
                                   "the write-ahead log is full and cannot be checkpointed");
     int rc = -redo_append(r, s->id, s->last_entry + 1, batches, batches_n);
 
@@ -463,5 +463,5 @@ int store_write(struct store *s, const struct effect_store *const *batches, size
 
 const char *store_last_error(struct store *s)
 {
-    return buf_cstr(&s->why);
+    return buf_cstr(&s->last_error);
 }

@@ -167,7 +167,7 @@ static int put_checkpoint_number(struct store *s, MDB_txn *txn, uint64_t number)
     MDB_val key = {sizeof(CHECKPOINT_KEY) - 1, (void *)(uintptr_t)CHECKPOINT_KEY},
             value = {sizeof(number), &number};
 
-    return mdb_put(txn, s->about, &key, &value, 0);
+    return mdb_put(txn, s->metadata, &key, &value, 0);
 }
 
 static int commit_writes(struct store *s, const struct store_write *writes, size_t writes_n,
@@ -241,7 +241,7 @@ int store_checkpoint(struct store *s, struct buf *why)
     int rc = -redo_read(&s->redo[!s->active], s->id, s->checkpointed, &content);
 
     if (!rc && s->sealed_last > s->checkpointed) {
-        n = redo_sorted(&content, 1, &writes);
+        n = redo_merge_writes(&content, 1, &writes);
         rc = content.last == s->sealed_last ? commit_writes(s, writes, n, content.last) : EBADMSG;
         s->needs_reopen = rc != 0;
     }

@@ -23,7 +23,7 @@ struct store {
     bool disk_full;            /* the last append failed with STORE_FULL */
     uint64_t last_entry;       /* number of the newest log entry */
     uint64_t sealed_last;      /* number of the sealed file's newest entry */
-    struct buf why;
+    struct buf last_error;
 
     /* Valid between store_load() and store_load_end(). */
     MDB_txn *read_txn;
@@ -34,7 +34,7 @@ struct store {
     /* Owned by the checkpointer between store_checkpoint_begin() and store_checkpoint_end(), otherwise by the
      * writer. */
     MDB_env *env;
-    MDB_dbi about, record, local;
+    MDB_dbi metadata, record, local;
     uint64_t checkpointed; /* number of the newest log entry in the LMDB file */
     bool needs_reopen;     /* a failure may have left LMDB's environment unusable */
 

@@ -16,7 +16,7 @@ static void on_removed(void *arg, int status, const char *why)
     struct discards *d = arg;
 
     if (status != 0)
-        log_line(LOG_WARN_, "cannot empty %s/" TRASH ": %s", d->data, why);
+        log_line(LOG_WARN_, "cannot empty %s/" TRASH ": %s", d->data_dir, why);
     if (d->pending)
         empty_trash(d);
 }
@@ -25,9 +25,9 @@ static void empty_trash(struct discards *d)
 {
     struct arena mem = {0};
     struct buf why = {0};
-    struct program_plan plan = {.argv = {"find", arena_printf(&mem, "%s/" TRASH, d->data), "-xdev",
-                                         "-mindepth", "1", "-delete", NULL},
-                                .ended = on_removed,
+    struct program_plan plan = {.argv = {"find", arena_printf(&mem, "%s/" TRASH, d->data_dir),
+                                         "-xdev", "-mindepth", "1", "-delete", NULL},
+                                .on_exit = on_removed,
                                 .arg = d};
 
     d->pending = false;
@@ -44,7 +44,7 @@ void discards_add(struct discards *d, struct pollset *set, const char *data,
     struct ulid_text id = ulid_text(instance);
 
     d->set = set;
-    d->data = data;
+    d->data_dir = data;
     mkdir(arena_printf(&mem, "%s/" TRASH, data), 0700);
     if (rename(arena_printf(&mem, "%s/" CONTAINER_WRITABLE "/%s", data, id.s),
                arena_printf(&mem, "%s/" TRASH "/%s", data, id.s)) == 0)

@@ -11,7 +11,7 @@
 struct discards { /* valid when zeroed */
     struct program remover;
     struct pollset *set;
-    const char *data;
+    const char *data_dir;
     bool pending; /* layers were added to the trash while the remover ran */
 };
 

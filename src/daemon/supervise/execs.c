@@ -46,15 +46,15 @@ struct session {
 };
 
 struct execs {
-    struct execs_config c;
+    struct execs_config config;
     struct session *first;
 };
 
 struct execs *execs_new(const struct execs_config *c)
 {
-    struct execs *s = mem_alloc(sizeof *s);
-    s->c = *c;
-    return s;
+    struct execs *ex = mem_alloc(sizeof *ex);
+    ex->config = *c;
+    return ex;
 }
 
 /* ---- closing a session ---- */
@@ -67,54 +67,54 @@ static void close_output(struct output_stream *o)
     o->fd = -1;
 }
 
-static void close_input(struct session *x)
+static void close_input(struct session *ses)
 {
-    pollset_remove(&x->in_item);
-    if (x->in_fd >= 0)
-        close(x->in_fd);
-    x->in_fd = -1;
-    buf_reset(&x->in);
+    pollset_remove(&ses->in_item);
+    if (ses->in_fd >= 0)
+        close(ses->in_fd);
+    ses->in_fd = -1;
+    buf_reset(&ses->in);
 }
 
-static void session_free(struct session *x)
+static void session_free(struct session *ses)
 {
-    close_input(x);
+    close_input(ses);
     for (int i = 0; i < 2; i++) {
-        close_output(&x->out[i]);
-        buf_deinit(&x->out[i].buffered);
+        close_output(&ses->out[i]);
+        buf_deinit(&ses->out[i].buffered);
     }
-    process_close(&x->process);
-    buf_deinit(&x->in);
-    mem_free(x);
+    process_close(&ses->process);
+    buf_deinit(&ses->in);
+    mem_free(ses);
 }
 
 /* Asks kith-run to kill the program and all its descendants. */
-static void kill_program(struct session *x)
+static void kill_program(struct session *ses)
 {
-    process_signal(&x->process, SIGRTMIN, SIGKILL);
-    x->kill_sent = true;
+    process_signal(&ses->process, SIGRTMIN, SIGKILL);
+    ses->kill_sent = true;
 }
 
-void execs_free(struct execs *s)
+void execs_free(struct execs *ex)
 {
-    while (s != NULL && s->first != NULL) {
-        struct session *x = s->first;
-        s->first = x->next;
-        if (!x->has_exited)
-            kill_program(x);
-        session_free(x);
+    while (ex != NULL && ex->first != NULL) {
+        struct session *ses = ex->first;
+        ex->first = ses->next;
+        if (!ses->has_exited)
+            kill_program(ses);
+        session_free(ses);
     }
-    mem_free(s);
+    mem_free(ex);
 }
 
 /* ---- responses ---- */
 
-static void send_error(struct execs *s, uint64_t request, const char *why)
+static void send_error(struct execs *ex, uint64_t request, const char *why)
 {
     struct report *r = report_new(EVENT_EXEC_SAID);
     r->event.exec_said =
         (struct event_exec_said){.request = request, .why = arena_bytes(&r->mem, bytes_str(why))};
-    actor_msg_send(s->c.pipe, r);
+    actor_msg_send(ex->config.pipe, r);
 }
 
 static struct bytes next_chunk(const struct output_stream *o)
@@ -123,35 +123,35 @@ static struct bytes next_chunk(const struct output_stream *o)
     return bytes_of(o->buffered.data, len);
 }
 
-static bool is_finished(const struct session *x)
+static bool is_finished(const struct session *ses)
 {
-    return x->has_exited && x->out[0].fd < 0 && x->out[1].fd < 0;
+    return ses->has_exited && ses->out[0].fd < 0 && ses->out[1].fd < 0;
 }
 
 /* Responds to the pending poll with the message `exec_said`: the buffered output, and at the end the exit status. */
-static void send_response(struct session *x)
+static void send_response(struct session *ses)
 {
     struct report *r = report_new(EVENT_EXEC_SAID);
-    struct exec_said response = {.input_taken = x->in_received,
-                                 .output = next_chunk(&x->out[0]),
-                                 .errors = next_chunk(&x->out[1]),
-                                 .node = x->node};
+    struct exec_said response = {.input_taken = ses->in_received,
+                                 .output = next_chunk(&ses->out[0]),
+                                 .errors = next_chunk(&ses->out[1]),
+                                 .node = ses->node};
     struct buf text = {0};
-    response.ended = is_finished(x) && response.output.len == x->out[0].buffered.len &&
-                     response.errors.len == x->out[1].buffered.len;
-    response.status = response.ended ? x->status : 0;
-    x->is_reported = response.ended;
+    response.ended = is_finished(ses) && response.output.len == ses->out[0].buffered.len &&
+                     response.errors.len == ses->out[1].buffered.len;
+    response.status = response.ended ? ses->status : 0;
+    ses->is_reported = response.ended;
     exec_said_encode(&text, &response);
-    r->event.exec_said = (struct event_exec_said){.request = x->pending_request,
+    r->event.exec_said = (struct event_exec_said){.request = ses->pending_request,
                                                   .answer = arena_bytes(&r->mem, buf_bytes(&text))};
     buf_deinit(&text);
-    actor_msg_send(x->execs->c.pipe, r);
-    x->pending_request = 0;
+    actor_msg_send(ses->execs->config.pipe, r);
+    ses->pending_request = 0;
 }
 
 /* ---- input and output ---- */
 
-static void read_output(struct session *x, struct output_stream *o)
+static void read_output(struct session *ses, struct output_stream *o)
 {
     uint8_t chunk[32 << 10];
     ssize_t got = read(o->fd, chunk, sizeof chunk);
@@ -160,52 +160,54 @@ static void read_output(struct session *x, struct output_stream *o)
     else if (got == 0 || (errno != EAGAIN && errno != EINTR)) /* a closed terminal gives EIO */
         close_output(o);
     pollset_want(&o->item, o->buffered.len < EXECS_BUFFER_MAX ? ZMQ_POLLIN : 0);
-    if (x->pending_request != 0 && o->buffered.len > 0)
-        send_response(x);
+    if (ses->pending_request != 0 && o->buffered.len > 0)
+        send_response(ses);
 }
 
 static void on_stdout(void *arg)
 {
-    struct session *x = arg;
-    read_output(x, &x->out[0]);
+    struct session *ses = arg;
+    read_output(ses, &ses->out[0]);
 }
 
 static void on_stderr(void *arg)
 {
-    struct session *x = arg;
-    read_output(x, &x->out[1]);
+    struct session *ses = arg;
+    read_output(ses, &ses->out[1]);
 }
 
 static void write_input(void *arg)
 {
-    struct session *x = arg;
-    ssize_t wrote = x->in.len > 0 ? write(x->in_fd, x->in.data, x->in.len) : 0;
+    struct session *ses = arg;
+    ssize_t wrote = ses->in.len > 0 ? write(ses->in_fd, ses->in.data, ses->in.len) : 0;
     if (wrote < 0 && errno != EAGAIN && errno != EINTR) {
-        close_input(x); /* the program accepts no more input */
+        close_input(ses); /* the program accepts no more input */
         return;
     }
     if (wrote > 0) {
-        x->in.len -= (size_t)wrote;
-        memmove(x->in.data, x->in.data + wrote, x->in.len);
+        ses->in.len -= (size_t)wrote;
+        memmove(ses->in.data, ses->in.data + wrote, ses->in.len);
     }
-    pollset_want(&x->in_item, x->in.len > 0 ? ZMQ_POLLOUT : 0);
-    if (x->in.len == 0 && x->in_eof && !x->is_terminal)
-        close_input(x);
+    pollset_want(&ses->in_item, ses->in.len > 0 ? ZMQ_POLLOUT : 0);
+    if (ses->in.len == 0 && ses->in_eof && !ses->is_terminal)
+        close_input(ses);
 }
 
 /* Buffers and writes the request's input, skipping retransmitted bytes. */
-static void accept_input(struct session *x, const struct exec *q)
+static void accept_input(struct session *ses, const struct exec *req)
 {
-    uint64_t known = x->in_received - q->input_from;
-    if (q->input_from <= x->in_received && known < q->input.len && x->in.len < EXEC_INPUT_MAX) {
-        size_t len = q->input.len - (size_t)known;
-        x->in_received += len;
-        if (x->in_fd >= 0)
-            buf_append(&x->in, q->input.data + known, len);
+    uint64_t duplicate = ses->in_received - req->input_from;
+    if (req->input_from <= ses->in_received && duplicate < req->input.len &&
+        ses->in.len < EXEC_INPUT_MAX) {
+        size_t len = req->input.len - (size_t)duplicate;
+        ses->in_received += len;
+        if (ses->in_fd >= 0)
+            buf_append(&ses->in, req->input.data + duplicate, len);
     }
-    x->in_eof = x->in_eof || (q->input_ends && x->in_received == q->input_from + q->input.len);
-    if (x->in_fd >= 0)
-        write_input(x);
+    ses->in_eof =
+        ses->in_eof || (req->input_ends && ses->in_received == req->input_from + req->input.len);
+    if (ses->in_fd >= 0)
+        write_input(ses);
 }
 
 /* Discards the output before the offset `until`, which the client has acknowledged. */
@@ -233,9 +235,9 @@ static void close_all(const int fds[3])
             close(fds[i]);
 }
 
-static int open_terminal(struct stdio_ends *e, const struct exec *q)
+static int open_terminal(struct stdio_ends *e, const struct exec *req)
 {
-    struct winsize size = {.ws_row = q->rows, .ws_col = q->columns};
+    struct winsize size = {.ws_row = req->rows, .ws_col = req->columns};
     int master, slave;
     if (openpty(&master, &slave, /* name= */ NULL, /* termp= */ NULL, &size) != 0)
         return 1;
@@ -260,7 +262,7 @@ static int open_pipes(struct stdio_ends *e)
     return 0;
 }
 
-static void watch_stdio(struct session *x, const struct stdio_ends *e)
+static void watch_stdio(struct session *ses, const struct stdio_ends *e)
 {
     static pollset_callback *const callbacks[2] = {on_stdout, on_stderr};
     for (int i = 0; i < 3; i++) {
@@ -269,193 +271,196 @@ static void watch_stdio(struct session *x, const struct stdio_ends *e)
             fcntl(e->parent[i], F_SETFL, O_NONBLOCK);
         }
     }
-    x->in_fd = e->parent[0];
-    pollset_add_fd(x->execs->c.set, &x->in_item, x->in_fd, write_input, x);
-    pollset_want(&x->in_item, 0);
+    ses->in_fd = e->parent[0];
+    pollset_add_fd(ses->execs->config.set, &ses->in_item, ses->in_fd, write_input, ses);
+    pollset_want(&ses->in_item, 0);
     for (int i = 0; i < 2; i++) {
-        x->out[i].fd = e->parent[1 + i];
-        if (x->out[i].fd >= 0)
-            pollset_add_fd(x->execs->c.set, &x->out[i].item, x->out[i].fd, callbacks[i], x);
+        ses->out[i].fd = e->parent[1 + i];
+        if (ses->out[i].fd >= 0)
+            pollset_add_fd(ses->execs->config.set, &ses->out[i].item, ses->out[i].fd, callbacks[i],
+                           ses);
     }
 }
 
 /* Returns NULL, or an error message. */
-static const char *start_program(struct session *x, const struct effect_exec *e,
-                                 const struct exec *q, struct arena *mem)
+static const char *start_program(struct session *ses, const struct effect_exec *e,
+                                 const struct exec *req, struct arena *mem)
 {
-    struct exec_plan plan = {.data = x->execs->c.data,
-                             .kith_run = x->execs->c.kith_run,
+    struct exec_plan plan = {.data = ses->execs->config.data,
+                             .kith_run = ses->execs->config.kith_run,
                              .instance = e->instance,
-                             .argv = q->argv,
-                             .argv_n = q->argv_n,
-                             .open_files = x->execs->c.open_files};
+                             .argv = req->argv,
+                             .argv_n = req->argv_n,
+                             .open_files = ses->execs->config.open_files};
     struct stdio_ends ends = {{-1, -1, -1}, {-1, -1, -1}};
     struct launched launched;
     char **argv, **env;
-    if (!(q->profile_ms ? exec_plan_profile(&plan, q->profile_ms, &argv, &env, mem)
-          : q->connect  ? exec_plan_connect(&plan, q->connect, &argv, &env, mem)
-          : q->attach   ? exec_plan_attach(&plan, &argv, &env, mem)
-                        : exec_plan(&plan, &argv, &env, mem)))
+    if (!(req->profile_ms ? exec_plan_profile(&plan, req->profile_ms, &argv, &env, mem)
+          : req->connect  ? exec_plan_connect(&plan, req->connect, &argv, &env, mem)
+          : req->attach   ? exec_plan_attach(&plan, &argv, &env, mem)
+                          : exec_plan_build(&plan, &argv, &env, mem)))
         return "the instance is not running: `kith why` shows the reason";
-    x->is_terminal = q->rows > 0;
-    int rc = x->is_terminal ? open_terminal(&ends, q) : open_pipes(&ends);
+    ses->is_terminal = req->rows > 0;
+    int rc = ses->is_terminal ? open_terminal(&ends, req) : open_pipes(&ends);
     if (rc == 0)
         rc = launcher_start_with_stdio(&launched, argv, env, ends.child);
     int why = errno;
     close_all(ends.child);
     if (rc != 0) {
         close_all(ends.parent);
-        return arena_printf(mem, "cannot run %s: %s", q->profile_ms ? argv[0] : "it",
+        return arena_printf(mem, "cannot run %s: %s", req->profile_ms ? argv[0] : "it",
                             strerror(why));
     }
-    x->process = launched.process;
-    if (q->argv_n > 0)
-        x->instance = e->instance;
-    watch_stdio(x, &ends);
+    ses->process = launched.process;
+    if (req->argv_n > 0)
+        ses->instance = e->instance;
+    watch_stdio(ses, &ends);
     return NULL;
 }
 
-static struct session *find_session(const struct execs *s, const struct ulid *id)
+static struct session *find_session(const struct execs *ex, const struct ulid *id)
 {
-    struct session *x = s->first;
-    while (x != NULL && !ulid_equal(&x->id, id))
-        x = x->next;
-    return x;
+    struct session *ses = ex->first;
+    while (ses != NULL && !ulid_equal(&ses->id, id))
+        ses = ses->next;
+    return ses;
 }
 
 /* Returns true if another session may start. A session is kept after its exit status was sent, in case that response
  * is lost. At SESSIONS_MAX, the oldest such session is evicted. */
-static bool reserve_session(struct execs *s)
+static bool reserve_session(struct execs *ex)
 {
     struct session **oldest = NULL;
     unsigned running = 0, all = 0;
-    for (struct session **at = &s->first; *at != NULL; at = &(*at)->next, all++) {
+    for (struct session **at = &ex->first; *at != NULL; at = &(*at)->next, all++) {
         running += !(*at)->has_exited;
         oldest = (*at)->is_reported ? at : oldest;
     }
     if (running >= EXECS_MAX || all < SESSIONS_MAX || oldest == NULL)
         return running < EXECS_MAX && all < SESSIONS_MAX;
-    struct session *x = *oldest;
-    *oldest = x->next;
-    session_free(x);
+    struct session *ses = *oldest;
+    *oldest = ses->next;
+    session_free(ses);
     return true;
 }
 
 /* Finds or starts the request's session. Returns NULL after sending an error response. */
-static struct session *open_session(struct execs *s, const struct effect_exec *e,
-                                    const struct exec *q, struct arena *mem)
+static struct session *open_session(struct execs *ex, const struct effect_exec *e,
+                                    const struct exec *req, struct arena *mem)
 {
-    struct session *x = find_session(s, &q->session);
-    const char *why = q->argv_n == 0 && q->profile_ms == 0 && q->connect == 0 && !q->attach
+    struct session *ses = find_session(ex, &req->session);
+    const char *why = req->argv_n == 0 && req->profile_ms == 0 && req->connect == 0 && !req->attach
                           ? "that program has ended"
                           : NULL;
-    if (x != NULL)
-        return x;
-    if (why == NULL && !reserve_session(s))
+    if (ses != NULL)
+        return ses;
+    if (why == NULL && !reserve_session(ex))
         why = "too many exec and profile sessions on this host";
     if (why == NULL) {
-        x = mem_alloc(sizeof *x);
-        *x = (struct session){.execs = s, .id = q->session, .node = e->node, .in_fd = -1};
-        x->out[0].fd = x->out[1].fd = -1;
-        why = start_program(x, e, q, mem);
+        ses = mem_alloc(sizeof *ses);
+        *ses = (struct session){.execs = ex, .id = req->session, .node = e->node, .in_fd = -1};
+        ses->out[0].fd = ses->out[1].fd = -1;
+        why = start_program(ses, e, req, mem);
     }
     if (why != NULL) {
-        send_error(s, e->request, why);
-        mem_free(x);
+        send_error(ex, e->request, why);
+        mem_free(ses);
         return NULL;
     }
-    x->next = s->first;
-    s->first = x;
-    return x;
+    ses->next = ex->first;
+    ex->first = ses;
+    return ses;
 }
 
-void execs_handle_request(struct execs *s, const struct effect_exec *e)
+void execs_handle_request(struct execs *ex, const struct effect_exec *e)
 {
     struct arena mem = {0};
     struct wire_error err;
-    struct exec q;
-    struct session *x =
-        exec_decode(&q, e->question, &mem, &err) == 0 ? open_session(s, e, &q, &mem) : NULL;
-    if (x != NULL) {
-        if (x->pending_request != 0)
-            send_response(x); /* the client is no longer waiting for the previous poll */
-        x->pending_request = e->request;
-        x->last_poll_us = clock_now_us();
-        x->respond_by_us = x->last_poll_us + kith_time_min(q.wait_ms * KITH_MS, EXECS_WAIT_US);
-        if (q.end)
-            x->last_poll_us = x->respond_by_us = 0;
-        drop_output(&x->out[0], q.output_from);
-        drop_output(&x->out[1], q.errors_from);
-        accept_input(x, &q);
-        if (q.rows > 0 && x->is_terminal && x->in_fd >= 0)
-            ioctl(x->in_fd, TIOCSWINSZ, &(struct winsize){.ws_row = q.rows, .ws_col = q.columns});
-        if (x->out[0].buffered.len > 0 || x->out[1].buffered.len > 0 || is_finished(x))
-            send_response(x);
+    struct exec req;
+    struct session *ses =
+        exec_decode(&req, e->question, &mem, &err) == 0 ? open_session(ex, e, &req, &mem) : NULL;
+    if (ses != NULL) {
+        if (ses->pending_request != 0)
+            send_response(ses); /* the client is no longer waiting for the previous poll */
+        ses->pending_request = e->request;
+        ses->last_poll_us = clock_now_us();
+        ses->respond_by_us =
+            ses->last_poll_us + kith_time_min(req.wait_ms * KITH_MS, EXECS_WAIT_US);
+        if (req.end)
+            ses->last_poll_us = ses->respond_by_us = 0;
+        drop_output(&ses->out[0], req.output_from);
+        drop_output(&ses->out[1], req.errors_from);
+        accept_input(ses, &req);
+        if (req.rows > 0 && ses->is_terminal && ses->in_fd >= 0)
+            ioctl(ses->in_fd, TIOCSWINSZ,
+                  &(struct winsize){.ws_row = req.rows, .ws_col = req.columns});
+        if (ses->out[0].buffered.len > 0 || ses->out[1].buffered.len > 0 || is_finished(ses))
+            send_response(ses);
     }
     arena_deinit(&mem);
 }
 
-void execs_instance_exited(struct execs *s, const struct ulid *instance)
+void execs_on_instance_exit(struct execs *ex, const struct ulid *instance)
 {
-    for (struct session *x = s->first; x != NULL; x = x->next) {
-        if (x->has_exited || x->kill_sent || !ulid_equal(&x->instance, instance))
+    for (struct session *ses = ex->first; ses != NULL; ses = ses->next) {
+        if (ses->has_exited || ses->kill_sent || !ulid_equal(&ses->instance, instance))
             continue;
-        x->is_orphaned = true;
-        kill_program(x);
+        ses->is_orphaned = true;
+        kill_program(ses);
     }
 }
 
 /* ---- exits and timeouts ---- */
 
-static void poll_exit(struct session *x)
+static void poll_exit(struct session *ses)
 {
     int status;
-    if (x->has_exited || waitpid(x->process.pid, &status, WNOHANG) != x->process.pid)
+    if (ses->has_exited || waitpid(ses->process.pid, &status, WNOHANG) != ses->process.pid)
         return;
-    x->has_exited = true;
-    x->status = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
-    if (x->is_orphaned && x->status != 0)
-        buf_printf(&x->out[1].buffered, "kith: the instance has stopped%s",
-                   x->is_terminal ? "\r\n" : "\n");
-    if (x->is_terminal) { /* drain and close the terminal, which has no writer any more */
-        while (x->out[0].fd >= 0 && x->out[0].buffered.len < EXECS_BUFFER_MAX) {
-            size_t before = x->out[0].buffered.len;
-            read_output(x, &x->out[0]);
-            if (x->out[0].buffered.len == before)
-                close_output(&x->out[0]);
+    ses->has_exited = true;
+    ses->status = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
+    if (ses->is_orphaned && ses->status != 0)
+        buf_printf(&ses->out[1].buffered, "kith: the instance has stopped%s",
+                   ses->is_terminal ? "\r\n" : "\n");
+    if (ses->is_terminal) { /* drain and close the terminal, which has no writer any more */
+        while (ses->out[0].fd >= 0 && ses->out[0].buffered.len < EXECS_BUFFER_MAX) {
+            size_t before = ses->out[0].buffered.len;
+            read_output(ses, &ses->out[0]);
+            if (ses->out[0].buffered.len == before)
+                close_output(&ses->out[0]);
         }
     }
 }
 
-void execs_tick(struct execs *s, kith_time now_us)
+void execs_tick(struct execs *ex, kith_time now_us)
 {
-    for (struct session **at = &s->first; *at != NULL;) {
-        struct session *x = *at;
-        poll_exit(x);
-        if (x->pending_request != 0 && (now_us >= x->respond_by_us || is_finished(x)))
-            send_response(x);
-        if (x->pending_request != 0 || now_us < x->last_poll_us + EXECS_IDLE_US) {
-            at = &x->next;
+    for (struct session **at = &ex->first; *at != NULL;) {
+        struct session *ses = *at;
+        poll_exit(ses);
+        if (ses->pending_request != 0 && (now_us >= ses->respond_by_us || is_finished(ses)))
+            send_response(ses);
+        if (ses->pending_request != 0 || now_us < ses->last_poll_us + EXECS_IDLE_US) {
+            at = &ses->next;
             continue;
         }
-        if (!x->has_exited) {
-            if (!x->kill_sent)
-                kill_program(x);
-            at = &x->next;
+        if (!ses->has_exited) {
+            if (!ses->kill_sent)
+                kill_program(ses);
+            at = &ses->next;
             continue;
         }
-        *at = x->next;
-        session_free(x);
+        *at = ses->next;
+        session_free(ses);
     }
 }
 
-kith_time execs_deadline(const struct execs *s)
+kith_time execs_deadline(const struct execs *ex)
 {
     kith_time at_us = KITH_NEVER;
-    for (const struct session *x = s->first; x != NULL; x = x->next) {
-        at_us = kith_time_min(at_us, x->pending_request != 0 ? x->respond_by_us
-                                                             : x->last_poll_us + EXECS_IDLE_US);
-        if (!x->has_exited)
+    for (const struct session *ses = ex->first; ses != NULL; ses = ses->next) {
+        at_us = kith_time_min(at_us, ses->pending_request != 0 ? ses->respond_by_us
+                                                               : ses->last_poll_us + EXECS_IDLE_US);
+        if (!ses->has_exited)
             at_us = kith_time_min(at_us, clock_now_us() + EXIT_POLL_US);
     }
     return at_us;

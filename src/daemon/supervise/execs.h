@@ -27,16 +27,16 @@ struct execs_config { /* borrowed until execs_free() */
 };
 
 struct execs *execs_new(const struct execs_config *c);
-void execs_free(struct execs *s); /* kills the running programs; accepts NULL */
+void execs_free(struct execs *ex); /* kills the running programs; accepts NULL */
 
-void execs_handle_request(struct execs *s, const struct effect_exec *e);
+void execs_handle_request(struct execs *ex, const struct effect_exec *e);
 
 /* Call when an instance's process has exited. Kills the programs that `kith exec` runs in it, because its data may
  * be moved to another host next. */
-void execs_instance_exited(struct execs *s, const struct ulid *instance);
+void execs_on_instance_exit(struct execs *ex, const struct ulid *instance);
 
 /* Reaps programs, answers due polls and expires sessions. Call it after each pollset_wait(). */
-void execs_tick(struct execs *s, kith_time now_us);
-kith_time execs_deadline(const struct execs *s);
+void execs_tick(struct execs *ex, kith_time now_us);
+kith_time execs_deadline(const struct execs *ex);
 
 #endif

@@ -17,7 +17,7 @@ static int spawn_child(struct launched *l, struct spawn_plan *plan)
 {
     pid_t pid;
     plan->no_search = plan->close_others = plan->sets_mask = true;
-    plan->blocked = plan->defaults = SPAWN_ALL_SIGNALS;
+    plan->blocked = plan->reset_signals = SPAWN_ALL_SIGNALS;
     plan->group = SPAWN_OWN_SESSION;
     errno = spawn_start(&pid, plan);
     /* An unreaped child still exists, at least as a zombie, so its pid cannot have been reused. */
@@ -38,11 +38,11 @@ static int spawn_runner(struct launched *ret, const char *kith_run, const char *
     };
     *ret = (struct launched){.report_fd = report[0]};
     int rc = spawn_child(ret, &plan);
-    int why = errno;
+    int saved_errno = errno;
     close(report[1]);
     if (rc != 0)
         close(report[0]);
-    errno = why;
+    errno = saved_errno;
     return rc;
 }
 
@@ -55,9 +55,9 @@ int launcher_start_runner(struct launched *ret, const char *kith_run, const char
     if (fd < 0)
         return 1;
     int rc = spawn_runner(ret, kith_run, dir, lock_fd, fd);
-    int why = errno;
+    int saved_errno = errno;
     close(fd);
-    errno = why;
+    errno = saved_errno;
     return rc;
 }
 

@@ -59,13 +59,13 @@ struct procs {
     zsock_t *pipe;
     struct pollset set;
     struct pollset_item jobs;
-    char *data, *run, *kith_run, *default_user;
+    char *data, *run_dir, *kith_run, *default_user;
     uint64_t open_files, image_bytes;
     struct instance_tree instances;
     struct execs *execs; /* NULL until first used */
     struct sizes *sizes; /* NULL until first used */
     struct discards discards;
-    kith_time sweep_us; /* when log retention next runs for exited instances */
+    kith_time next_sweep_us; /* when log retention next runs for exited instances */
 };
 
 /* ---- setup and the table of instances ---- */
@@ -79,8 +79,8 @@ struct procs *procs_new(const struct procs_config *c)
     p->default_user = mem_str(c->default_user != NULL ? c->default_user : "");
     p->open_files = c->open_files;
     p->image_bytes = c->image_bytes;
-    p->run = mem_str(rundir_path(run, c->data, "run", NULL) ? run : c->data);
-    p->sweep_us = clock_now_us() + PROCS_SWEEP_US;
+    p->run_dir = mem_str(rundir_path(run, c->data, "run", NULL) ? run : c->data);
+    p->next_sweep_us = clock_now_us() + PROCS_SWEEP_US;
     pollset_init(&p->set);
     return p;
 }
@@ -118,7 +118,7 @@ void procs_free(struct procs *p)
     pollset_remove(&p->jobs);
     pollset_deinit(&p->set);
     mem_free(p->data);
-    mem_free(p->run);
+    mem_free(p->run_dir);
     mem_free(p->kith_run);
     mem_free(p->default_user);
     mem_free(p);
@@ -149,13 +149,13 @@ static void watch_instance(struct procs *p, const struct ulid *id, const char *d
 
 static bool instance_dir(const struct procs *p, const struct ulid *id, char out[RUNDIR_PATH_MAX])
 {
-    return rundir_path(out, p->run, ulid_text(id).s, NULL);
+    return rundir_path(out, p->run_dir, ulid_text(id).s, NULL);
 }
 
 /* ---- reports ---- */
 
-static struct report *started_report(const struct ulid *id, const struct lineage_found *data,
-                                     const struct event_started *started)
+static struct report *new_started_report(const struct ulid *id, const struct lineage_found *data,
+                                         const struct event_started *started)
 {
     struct report *r = report_new(EVENT_STARTED);
     r->event.started = *started;
@@ -169,7 +169,7 @@ static struct report *started_report(const struct ulid *id, const struct lineage
 static void send_started(struct procs *p, const struct ulid *id, const struct lineage_found *data,
                          const struct event_started *started)
 {
-    actor_msg_send(p->pipe, started_report(id, data, started));
+    actor_msg_send(p->pipe, new_started_report(id, data, started));
 }
 
 /* `ran_out` means that the memory limit was exceeded, and `lapsed` that the instance's lease expired. */
@@ -177,7 +177,7 @@ static void send_exited(struct procs *p, const struct ulid *id, const struct run
 {
     struct report *r = report_new(EVENT_EXITED);
     if (p->execs != NULL)
-        execs_instance_exited(p->execs, id);
+        execs_on_instance_exit(p->execs, id);
     r->event.exited = (struct event_exited){
         .instance = *id, .exit_status = e->status, .ran_out = e->ran_out, .lapsed = e->lapsed};
     actor_msg_send(p->pipe, r);
@@ -193,7 +193,7 @@ static void update_files(struct procs *p, const struct effect_files *e)
     struct run_intent intent;
     bool changed = false;
     const char *why = NULL;
-    if (i != NULL && rundir_intent(i->dir, &intent, &mem)) {
+    if (i != NULL && rundir_read_intent(i->dir, &intent, &mem)) {
         struct procenv_directories directories = procenv_directories(&mem, p->data, &intent);
         why = runfiles_put(i->dir, e->files, e->files_n, &directories, &changed, &mem);
     }
@@ -225,8 +225,8 @@ static void update_log_source(struct procs *p, const struct effect_log_source *e
     struct instance *i = find_running(p, &e->instance);
     struct arena mem = {0};
     struct run_intent intent;
-    if (i != NULL && write_log_source(i->dir, &e->source) && rundir_intent(i->dir, &intent, &mem) &&
-        intent.log_files == 0)
+    if (i != NULL && write_log_source(i->dir, &e->source) &&
+        rundir_read_intent(i->dir, &intent, &mem) && intent.log_files == 0)
         process_signal(&i->runner, SIGRTMIN, RUNFILES_CHANGED);
     arena_deinit(&mem);
 }
@@ -242,7 +242,7 @@ static void measure_disk_usage(struct procs *p, const struct effect_size *e)
     struct run_intent intent;
     if (p->sizes == NULL)
         p->sizes = sizes_new(&p->set, p->pipe, p->kith_run);
-    if (i != NULL && rundir_intent(i->dir, &intent, &mem)) {
+    if (i != NULL && rundir_read_intent(i->dir, &intent, &mem)) {
         const char *writable_layer = arena_printf(
             &mem, "%s/%s/%s/upper", p->data,
             ulid_is_zero(&intent.version) ? "boxes" : CONTAINER_WRITABLE, ulid_text(id).s);
@@ -298,14 +298,14 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
     ret->secrets = e->secrets_n > 0;
     struct procenv_directories directories = procenv_directories(mem, p->data, ret);
     procenv_fill(ret, mem, &directories, e->argv, e->argv_n, e->env, e->env_n);
-    ret->before_start = procenv_hook(mem, &e->before_start, &directories);
-    ret->before_stop = procenv_hook(mem, &e->before_stop, &directories);
+    ret->before_start = procenv_resolve_hook(mem, &e->before_start, &directories);
+    ret->before_stop = procenv_resolve_hook(mem, &e->before_stop, &directories);
     if (wire_check(&run_intent_struct, ret, &err) != 0) {
         *why = arena_printf(mem, "%s: %s", err.field, err.why);
         return false;
     }
     struct run_secrets secrets = secrets_of(e);
-    *why = runsecrets_problem(&secrets, mem);
+    *why = runsecrets_validate(&secrets, mem);
     return *why == NULL;
 }
 
@@ -313,26 +313,26 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
  * *ret_host_fault is true if the host is at fault. */
 static const char *launch_runner(struct procs *p, const struct effect_start *e,
                                  const struct run_intent *intent, const char *dir,
-                                 const struct lineage_found *data, bool *ret_by_host,
+                                 const struct lineage_found *data, bool *ret_host_fault,
                                  struct arena *mem)
 {
-    *ret_by_host = true;
-    if (!rundir_make(p->run, 0700) || !rundir_make(dir, 0700))
+    *ret_host_fault = true;
+    if (!rundir_make(p->run_dir, 0700) || !rundir_make(dir, 0700))
         return arena_printf(mem, "cannot create %s: %s", dir, strerror(errno));
     int lock = rundir_lock(dir);
-    *ret_by_host = lock >= 0 || errno != EWOULDBLOCK;
+    *ret_host_fault = lock >= 0 || errno != EWOULDBLOCK;
     if (lock < 0)
         return errno == EWOULDBLOCK ? "it is already running"
                                     : arena_printf(mem, "cannot lock %s: %s", dir, strerror(errno));
     rundir_clean(dir);
     struct procenv_directories directories = procenv_directories(mem, p->data, intent);
     const char *files_error =
-        runfiles_put(dir, e->files, e->files_n, &directories, ret_by_host, mem);
+        runfiles_put(dir, e->files, e->files_n, &directories, ret_host_fault, mem);
     if (files_error != NULL) {
         close(lock);
         return files_error;
     }
-    *ret_by_host = true;
+    *ret_host_fault = true;
     (void)write_log_source(dir, &e->source);
     struct buf out = {0};
     run_intent_encode(&out, intent);
@@ -340,17 +340,17 @@ static const char *launch_runner(struct procs *p, const struct effect_start *e,
     const char *step = rc == 0 ? arena_printf(mem, "start %s", p->kith_run)
                                : arena_printf(mem, "write %s/intent", dir);
     buf_deinit(&out);
-    struct launched s;
+    struct launched child;
     struct run_secrets secrets = secrets_of(e);
     if (rc == 0)
-        rc = launcher_start_runner(&s, p->kith_run, dir, lock, &secrets);
-    int why = errno;
+        rc = launcher_start_runner(&child, p->kith_run, dir, lock, &secrets);
+    int saved_errno = errno;
     close(lock);
     if (rc != 0) {
         rundir_clean(dir);
-        return arena_printf(mem, "cannot %s: %s", step, strerror(why));
+        return arena_printf(mem, "cannot %s: %s", step, strerror(saved_errno));
     }
-    watch_instance(p, &intent->instance, dir, &s.process, s.report_fd);
+    watch_instance(p, &intent->instance, dir, &child.process, child.report_fd);
     find_running(p, &intent->instance)->data = *data;
     return NULL;
 }
@@ -358,7 +358,7 @@ static const char *launch_runner(struct procs *p, const struct effect_start *e,
 /* Prepares the data directory if the instance has persistent data (`data_counts`), and checks its lineage, the id of
  * that data. Returns NULL, or an error message. */
 static const char *prepare_data(const struct effect_start *e, const struct run_intent *intent,
-                                struct lineage_found *ret, bool *ret_by_host, struct arena *mem)
+                                struct lineage_found *ret, bool *ret_host_fault, struct arena *mem)
 {
     struct lineage_want want = {.instance = e->instance,
                                 .data = e->data,
@@ -371,7 +371,7 @@ static const char *prepare_data(const struct effect_start *e, const struct run_i
         e->data_counts ? lineage_prepare(arena_str(mem, intent->data_dir), &want, ret, &why) : 0;
     if (rc != 0)
         text = arena_str(mem, buf_bytes(&why));
-    *ret_by_host = rc == LINEAGE_IO_ERROR;
+    *ret_host_fault = rc == LINEAGE_IO_ERROR;
     buf_deinit(&why);
     return text;
 }
@@ -383,17 +383,17 @@ static void start_instance(struct procs *p, const struct effect_start *e)
     struct run_intent intent;
     struct lineage_found data = {0};
     const char *why = NULL;
-    bool by_host = false;
+    bool host_fault = false;
     if (find_running(p, &e->instance) != NULL)
         why = "it is already running";
     else if (!instance_dir(p, &e->instance, dir))
         why = "the path of the data directory is too long";
     else if (make_intent(p, e, &intent, &mem, &why) &&
-             (why = prepare_data(e, &intent, &data, &by_host, &mem)) == NULL)
-        why = launch_runner(p, e, &intent, dir, &data, &by_host, &mem);
+             (why = prepare_data(e, &intent, &data, &host_fault, &mem)) == NULL)
+        why = launch_runner(p, e, &intent, dir, &data, &host_fault, &mem);
     if (why != NULL)
         send_started(p, &e->instance, &data,
-                     &(struct event_started){.why = bytes_str(why), .by_host = by_host});
+                     &(struct event_started){.why = bytes_str(why), .by_host = host_fault});
     arena_deinit(&mem);
 }
 
@@ -406,7 +406,7 @@ static bool parse_started_report(const struct instance *i, const char *text,
     struct run_state state = {0};
     bool ok = text[0] == '+' &&
               (sscanf(text + 1, RUNDIR_STARTED_FORMAT, &state.pid, &state.started_ms) == 2 ||
-               rundir_state(i->dir, &state, &mem));
+               rundir_read_state(i->dir, &state, &mem));
     *ret = (struct event_started){.pid = state.pid, .started_ms = state.started_ms};
     arena_deinit(&mem);
     return ok;
@@ -431,12 +431,12 @@ static void on_report(struct procs *p, struct instance *i)
         const char *why = text[0] == '-' || text[0] == RUNDIR_HOOK_FAILED
                               ? text + 1
                               : "kith-run exited immediately";
-        bool by_host = got > 1 && text[got - 1] == '\0';
+        bool host_fault = got > 1 && text[got - 1] == '\0';
         struct run_exit e;
-        started = (struct event_started){.why = bytes_str(why), .by_host = by_host};
-        if (text[0] == RUNDIR_HOOK_FAILED && rundir_exit(i->dir, &e))
+        started = (struct event_started){.why = bytes_str(why), .by_host = host_fault};
+        if (text[0] == RUNDIR_HOOK_FAILED && rundir_read_exit(i->dir, &e))
             started.hook_status = e.status;
-        i->failure_report = started_report(&i->id, &i->data, &started);
+        i->failure_report = new_started_report(&i->id, &i->data, &started);
         rundir_clean(i->dir);
     }
 }
@@ -452,7 +452,7 @@ static void on_runner_exit(struct procs *p, struct instance *i)
     char intent[RUNDIR_PATH_MAX];
     if (i->report_fd >= 0)
         on_report(p, i);
-    bool known = rundir_exit(i->dir, &e);
+    bool known = rundir_read_exit(i->dir, &e);
     if (!known) {
         e = (struct run_exit){.status = EXIT_UNKNOWN};
         /* While kith-run is a zombie, its pid, which is also the session id, cannot be reused. */
@@ -518,18 +518,18 @@ static void clean_instance(struct procs *p, const struct ulid *id)
         return;
     rundir_clean(dir);
     runsecrets_remove(id); /* left behind if kith-run was killed */
-    p->sweep_us = kith_time_min(p->sweep_us, clock_now_us() + PROCS_SWEEP_US);
+    p->next_sweep_us = kith_time_min(p->next_sweep_us, clock_now_us() + PROCS_SWEEP_US);
 }
 
 /* Applies log retention and schedules the next pass. The delay is capped at an hour, because the wall clock may be
  * set meanwhile. */
 static void sweep_logs(struct procs *p)
 {
-    int64_t wall_ms = clock_wall_us() / KITH_MS, due_ms = log_retention_sweep(p->run, wall_ms);
+    int64_t wall_ms = clock_wall_us() / KITH_MS, due_ms = log_retention_sweep(p->run_dir, wall_ms);
     kith_time left_us = kith_time_min(due_ms - wall_ms, KITH_HOUR / KITH_MS) * KITH_MS;
-    p->sweep_us = due_ms == INT64_MAX
-                      ? KITH_NEVER
-                      : clock_now_us() + (left_us > PROCS_SWEEP_US ? left_us : PROCS_SWEEP_US);
+    p->next_sweep_us = due_ms == INT64_MAX
+                           ? KITH_NEVER
+                           : clock_now_us() + (left_us > PROCS_SWEEP_US ? left_us : PROCS_SWEEP_US);
 }
 
 /* ---- the actor ---- */
@@ -609,7 +609,7 @@ static void receive_jobs(struct procs *p, bool *ret_end)
 static kith_time next_deadline(const struct procs *p)
 {
     kith_time until_us = p->execs != NULL ? execs_deadline(p->execs) : KITH_NEVER;
-    until_us = kith_time_min(until_us, p->sweep_us);
+    until_us = kith_time_min(until_us, p->next_sweep_us);
     struct instance *i;
     TREE_FOREACH (i, instance_tree, (struct instance_tree *)&p->instances) {
         if (i->runner.pidfd < 0)
@@ -637,7 +637,7 @@ static void poll_once(struct procs *p, bool *ret_end)
     if (p->execs != NULL)
         execs_tick(p->execs, clock_now_us());
     receive_jobs(p, ret_end);
-    if (clock_now_us() >= p->sweep_us)
+    if (clock_now_us() >= p->next_sweep_us)
         sweep_logs(p);
 }
 
@@ -669,12 +669,12 @@ struct adoption_scan {
     uint32_t cap;
 };
 
-static struct found_instance *add_found(struct adoption_scan *f)
+static struct found_instance *add_found(struct adoption_scan *scan)
 {
-    struct procs_found *all = &f->found;
-    if (all->count == f->cap) {
-        f->cap = 2 * f->cap + 16;
-        struct found_instance *more = arena_array(f->mem, f->cap, sizeof *more);
+    struct procs_found *all = &scan->found;
+    if (all->count == scan->cap) {
+        scan->cap = 2 * scan->cap + 16;
+        struct found_instance *more = arena_array(scan->mem, scan->cap, sizeof *more);
         if (all->count > 0)
             memcpy(more, all->items, all->count * sizeof *more);
         all->items = more;
@@ -682,14 +682,14 @@ static struct found_instance *add_found(struct adoption_scan *f)
     return &all->items[all->count++];
 }
 
-static void adopt_instance(struct adoption_scan *f, const char *name)
+static void adopt_instance(struct adoption_scan *scan, const char *name)
 {
     struct adopted a;
     struct run_exit e;
     char stop_marker[RUNDIR_PATH_MAX];
-    if (!shell_adopt(&a, f->procs->data, name, f->mem, f->until_us))
+    if (!shell_adopt(&a, scan->procs->data, name, scan->mem, scan->until_us))
         return;
-    struct found_instance *i = add_found(f);
+    struct found_instance *i = add_found(scan);
     *i = (struct found_instance){.instance = a.intent.instance, .running = a.running};
     i->started_ms = a.state.started_ms;
     i->ports = a.intent.ports;
@@ -698,8 +698,8 @@ static void adopt_instance(struct adoption_scan *f, const char *name)
     i->told = rundir_path(stop_marker, a.dir, "told", NULL) && access(stop_marker, F_OK) == 0;
     if (i->running) {
         i->pid = a.state.pid;
-        watch_instance(f->procs, &i->instance, a.dir, &a.runner, /* report_fd= */ -1);
-    } else if (rundir_exit(a.dir, &e)) {
+        watch_instance(scan->procs, &i->instance, a.dir, &a.runner, /* report_fd= */ -1);
+    } else if (rundir_read_exit(a.dir, &e)) {
         i->exit_status = e.status;
         i->ran_out = e.ran_out;
         i->lapsed = e.lapsed;
@@ -708,17 +708,17 @@ static void adopt_instance(struct adoption_scan *f, const char *name)
     }
 }
 
-struct procs_found procs_find(struct procs *p, struct arena *mem)
+struct procs_found procs_adopt_all(struct procs *p, struct arena *mem)
 {
-    struct adoption_scan f = {.procs = p, .mem = mem};
-    f.until_us = clock_now_us() + PROCS_ADOPT_MS * KITH_MS;
+    struct adoption_scan scan = {.procs = p, .mem = mem};
+    scan.until_us = clock_now_us() + PROCS_ADOPT_MS * KITH_MS;
     struct dirent **names;
-    int count = scandir(p->run, &names, NULL, alphasort);
+    int count = scandir(p->run_dir, &names, NULL, alphasort);
     for (int i = 0; i < count; i++) {
-        adopt_instance(&f, names[i]->d_name);
+        adopt_instance(&scan, names[i]->d_name);
         free(names[i]);
     }
     if (count >= 0)
         free(names);
-    return f.found;
+    return scan.found;
 }

@@ -35,15 +35,15 @@ struct procs;
 struct procs *procs_new(const struct procs_config *c); /* copies the config */
 
 /*
- * procs_find() scans DATA/run for instances, for EVENT_START, and adopts the running ones. The result is allocated in
- * `mem`. It waits up to PROCS_ADOPT_MS for instances that are still starting, and kills the processes that a dead
+ * procs_adopt_all() scans DATA/run for instances, for EVENT_START, and adopts the running ones. The result is allocated
+ * in `mem`. It waits up to PROCS_ADOPT_MS for instances that are still starting, and kills the processes that a dead
  * kith-run has left behind.
  */
 struct procs_found {
     struct found_instance *items;
     uint32_t count;
 };
-struct procs_found procs_find(struct procs *p, struct arena *mem);
+struct procs_found procs_adopt_all(struct procs *p, struct arena *mem);
 
 /* Starts the actor, which takes ownership of `p`. zactor_destroy() stops it and leaves the instances running. */
 zactor_t *procs_start(struct procs *p);

@@ -78,19 +78,19 @@ bool shell_adopt(struct adopted *ret, const char *data, const char *name, struct
     struct ulid instance;
     *ret = (struct adopted){.runner.pidfd = -1};
     if (ulid_parse(&instance, bytes_str(name)) != 0 || !rundir_path(run, data, "run", NULL) ||
-        !rundir_path(dir, run, name, NULL) || !rundir_intent(dir, &ret->intent, mem) ||
+        !rundir_path(dir, run, name, NULL) || !rundir_read_intent(dir, &ret->intent, mem) ||
         !ulid_equal(&instance, &ret->intent.instance))
         return false;
     ret->dir = arena_str(mem, bytes_str(dir));
     while (is_locked(dir)) {
-        ret->running = rundir_state(dir, &ret->state, mem) && open_runner(ret);
+        ret->running = rundir_read_state(dir, &ret->state, mem) && open_runner(ret);
         if (ret->running)
             return !kill_if_fetching(ret, until_us);
         if (clock_now_us() >= until_us)
             break;
         poll(NULL, 0, POLL_MS);
     }
-    if (!rundir_state(dir, &ret->state, mem))
+    if (!rundir_read_state(dir, &ret->state, mem))
         ret->state = (struct run_state){0};
     kill_leftovers(ret);
     return true;

@@ -54,10 +54,10 @@ static void stop_walker(struct sizes *s)
 
 static void drop_first(struct sizes *s)
 {
-    struct measurement *w = STAILQ_FIRST(&s->queue);
+    struct measurement *m = STAILQ_FIRST(&s->queue);
     STAILQ_REMOVE_HEAD(&s->queue, by_age);
-    arena_deinit(&w->mem);
-    mem_free(w);
+    arena_deinit(&m->mem);
+    mem_free(m);
 }
 
 void sizes_free(struct sizes *s)
@@ -102,23 +102,23 @@ static void start_next(struct sizes *s)
 
 void sizes_request(struct sizes *s, const struct ulid *instance, const char *const *dirs)
 {
-    struct measurement *w = NULL;
+    struct measurement *m = NULL;
     uint32_t n = 0;
-    STAILQ_FOREACH(w, &s->queue, by_age)
+    STAILQ_FOREACH(m, &s->queue, by_age)
     {
-        if (ulid_equal(&w->instance, instance))
+        if (ulid_equal(&m->instance, instance))
             return;
     }
     while (dirs[n] != NULL)
         n++;
-    w = mem_alloc(sizeof *w);
-    w->instance = *instance;
-    w->argv = arena_array(&w->mem, n + 3, sizeof *w->argv);
-    w->argv[0] = s->kith_run;
-    w->argv[1] = arena_str(&w->mem, bytes_str("measure"));
+    m = mem_alloc(sizeof *m);
+    m->instance = *instance;
+    m->argv = arena_array(&m->mem, n + 3, sizeof *m->argv);
+    m->argv[0] = s->kith_run;
+    m->argv[1] = arena_str(&m->mem, bytes_str("measure"));
     for (uint32_t i = 0; i < n; i++)
-        w->argv[2 + i] = arena_str(&w->mem, bytes_str(dirs[i]));
-    STAILQ_INSERT_TAIL(&s->queue, w, by_age);
+        m->argv[2 + i] = arena_str(&m->mem, bytes_str(dirs[i]));
+    STAILQ_INSERT_TAIL(&s->queue, m, by_age);
     start_next(s);
 }
 

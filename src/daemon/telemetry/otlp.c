@@ -15,7 +15,7 @@ struct otlp_group otlp_group_begin(struct buf *out)
     return g;
 }
 
-void otlp_group_items(struct buf *out, struct otlp_group *g, const struct effect_telemetry *config)
+void otlp_begin_items(struct buf *out, struct otlp_group *g, const struct effect_telemetry *config)
 {
     protobuf_end(out, g->inner);
     g->inner = protobuf_begin(out, GROUP_SCOPES);

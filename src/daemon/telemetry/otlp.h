@@ -8,7 +8,7 @@
  *     struct otlp_group g = otlp_group_begin(out);
  *     otlp_string(out, OTLP_RESOURCE_ATTRIBUTES, "service.name", name);
  *     otlp_host_attributes(out, config);
- *     otlp_group_items(out, &g, config);
+ *     otlp_begin_items(out, &g, config);
  *     ...                                  each LogRecord, Metric or Span, as field OTLP_ITEM
  *     otlp_group_end(out, &g);
  */
@@ -28,7 +28,7 @@ struct otlp_group {
 
 struct otlp_group otlp_group_begin(struct buf *out);
 /* Ends the resource, and begins the scope "kith" with the daemon's version. */
-void otlp_group_items(struct buf *out, struct otlp_group *g, const struct effect_telemetry *config);
+void otlp_begin_items(struct buf *out, struct otlp_group *g, const struct effect_telemetry *config);
 void otlp_group_end(struct buf *out, const struct otlp_group *g);
 
 /* One KeyValue, as the field `field` of the message that is open. */

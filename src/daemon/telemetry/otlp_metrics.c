@@ -57,30 +57,30 @@ static const char *unit_of(const struct metric_family *f)
 }
 
 /* Writes points of the first family until `out` has `end` bytes. Returns the number of points written. */
-static uint64_t write_family(struct buf *out, struct otlp_metrics *left, size_t end)
+static uint64_t write_family(struct buf *out, struct otlp_metrics *cursor, size_t end)
 {
     static const uint32_t fields[] = {[METRIC_GAUGE] = FAMILY_GAUGE,
                                       [METRIC_COUNTER] = FAMILY_SUM,
                                       [METRIC_HISTOGRAM] = FAMILY_HISTOGRAM};
-    const struct metric_family *f = left->families;
-    size_t family = protobuf_begin(out, OTLP_ITEM), first = left->point;
+    const struct metric_family *f = cursor->families;
+    size_t family = protobuf_begin(out, OTLP_ITEM), first = cursor->point;
     protobuf_string(out, FAMILY_NAME, bytes_str(f->name));
     protobuf_string(out, FAMILY_HELP, bytes_str(f->help));
     protobuf_string(out, FAMILY_UNIT, bytes_str(unit_of(f)));
     size_t data = protobuf_begin(out, fields[f->type]);
     do
-        write_point(out, f, &f->points[left->point++], left->wall_us);
-    while (left->point < f->points_n && out->len < end);
+        write_point(out, f, &f->points[cursor->point++], cursor->wall_us);
+    while (cursor->point < f->points_n && out->len < end);
     if (f->type != METRIC_GAUGE)
         protobuf_varint(out, DATA_TEMPORALITY, CUMULATIVE);
     if (f->type == METRIC_COUNTER)
         protobuf_varint(out, DATA_MONOTONIC, 1);
     protobuf_end(out, data);
     protobuf_end(out, family);
-    return left->point - first;
+    return cursor->point - first;
 }
 
-uint64_t otlp_metrics_encode(struct buf *out, struct otlp_metrics *left,
+uint64_t otlp_metrics_encode(struct buf *out, struct otlp_metrics *cursor,
                              const struct effect_telemetry *config)
 {
     size_t end = out->len + OTLP_REQUEST_BYTES;
@@ -90,15 +90,15 @@ uint64_t otlp_metrics_encode(struct buf *out, struct otlp_metrics *left,
     otlp_string(out, OTLP_RESOURCE_ATTRIBUTES, "service.instance.id", config->host);
     otlp_string(out, OTLP_RESOURCE_ATTRIBUTES, "service.version", config->version);
     otlp_host_attributes(out, config);
-    otlp_group_items(out, &g, config);
-    while (left->families_n > 0 && out->len < end) {
-        if (left->point < left->families->points_n) {
-            points += write_family(out, left, end);
+    otlp_begin_items(out, &g, config);
+    while (cursor->families_n > 0 && out->len < end) {
+        if (cursor->point < cursor->families->points_n) {
+            points += write_family(out, cursor, end);
             continue;
         }
-        left->families++;
-        left->families_n--;
-        left->point = 0;
+        cursor->families++;
+        cursor->families_n--;
+        cursor->point = 0;
     }
     otlp_group_end(out, &g);
     return points;

@@ -15,7 +15,7 @@ struct otlp_metrics { /* a cursor over the points that remain to be encoded */
 };
 
 /* Appends one request of about OTLP_REQUEST_BYTES at most. Returns its number of points; 0: none was left. */
-uint64_t otlp_metrics_encode(struct buf *out, struct otlp_metrics *left,
+uint64_t otlp_metrics_encode(struct buf *out, struct otlp_metrics *cursor,
                              const struct effect_telemetry *config);
 
 #endif

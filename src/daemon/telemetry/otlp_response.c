@@ -40,7 +40,7 @@ static void set_message(struct otlp_outcome *o, const char *what, struct bytes d
     buf_printf(&line, "%s%s", what, detail.len > 0 ? ": " : "");
     for (size_t i = 0; i < detail.len; i++)
         buf_byte(&line, detail.data[i] < ' ' || detail.data[i] == 0x7f ? ' ' : detail.data[i]);
-    struct bytes text = wire_text_make(&mem, buf_bytes(&line), sizeof o->message - 1);
+    struct bytes text = wire_text_sanitize(&mem, buf_bytes(&line), sizeof o->message - 1);
     memcpy(o->message, text.data, text.len);
     o->message[text.len] = '\0';
     buf_deinit(&line);

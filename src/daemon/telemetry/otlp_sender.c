@@ -41,7 +41,7 @@ struct otlp_sender *otlp_sender_new(struct telemetry_task *task)
     struct otlp_sender *s = mem_alloc(sizeof *s);
     struct buf url = {0};
     s->task = task;
-    (void)telemetry_rules_url(&url, &task->config->settings, task->sink);
+    (void)telemetry_rules_print_url(&url, &task->config->settings, task->sink);
     s->call.url = arena_str(&s->mem, buf_bytes(&url));
     s->call.user_agent = arena_printf(&s->mem, "kith/" BYTES_FMT, BYTES_ARG(task->config->version));
     s->call.ca_certificates = task->config->settings.ca_certificates;
@@ -81,11 +81,11 @@ static void record_outcome(struct otlp_sender *s, struct otlp_outcome *o, uint64
     }
     o->rejected = o->rejected < items ? o->rejected : items;
     if (o->verdict != OTLP_ACCEPTED || (items > 0 && o->rejected == items))
-        telemetry_failed(s->task, o->message);
+        telemetry_on_failure(s->task, o->message);
     else
-        telemetry_sent(s->task, items - o->rejected);
+        telemetry_on_sent(s->task, items - o->rejected);
     if (o->verdict == OTLP_ACCEPTED && o->message[0] != '\0')
-        telemetry_dropped(s->task, o->rejected, o->message);
+        telemetry_on_dropped(s->task, o->rejected, o->message);
 }
 
 static struct otlp_outcome send_request(struct otlp_sender *s, struct bytes body, uint64_t items,
@@ -113,5 +113,5 @@ struct otlp_outcome otlp_sender_post(struct otlp_sender *s, struct bytes body, u
 
 struct otlp_outcome otlp_sender_flush(struct otlp_sender *s, struct bytes body, uint64_t items)
 {
-    return send_request(s, body, items, OTLP_FLUSH, /* cancel_fd= */ -1);
+    return send_request(s, body, items, OTLP_FLUSH_TIMEOUT, /* cancel_fd= */ -1);
 }

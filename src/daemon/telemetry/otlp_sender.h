@@ -3,13 +3,13 @@
 /*
  * Sends the requests of one task (task.h) to its OTLP/HTTP endpoint, in protobuf, one at a time. It records each
  * outcome in the state of the task's sink. A caller that gives up on a request counts its items with
- * telemetry_dropped().
+ * telemetry_on_dropped().
  */
 #include "daemon/telemetry/otlp_response.h"
 #include "daemon/telemetry/task.h"
 
-#define OTLP_TIMEOUT (10 * KITH_SEC)
-#define OTLP_FLUSH   (300 * KITH_MS)
+#define OTLP_TIMEOUT       (10 * KITH_SEC)
+#define OTLP_FLUSH_TIMEOUT (300 * KITH_MS)
 #define OTLP_BACKOFF_MIN                                                                           \
     (500 * KITH_MS) /* doubles with each failure; jitter subtracts up to half */
 #define OTLP_BACKOFF_MAX (15 * KITH_SEC)
@@ -23,7 +23,7 @@ void otlp_sender_free(struct otlp_sender *s);
  * immediately when the task is asked to stop. With OTLP_RETRY, `retry_us` is the longer of the backoff and the
  * receiver's Retry-After. */
 struct otlp_outcome otlp_sender_post(struct otlp_sender *s, struct bytes body, uint64_t items);
-/* Makes the last attempt of a stopping task. Blocks for at most OTLP_FLUSH. */
+/* Makes the last attempt of a stopping task. Blocks for at most OTLP_FLUSH_TIMEOUT. */
 struct otlp_outcome otlp_sender_flush(struct otlp_sender *s, struct bytes body, uint64_t items);
 
 #endif

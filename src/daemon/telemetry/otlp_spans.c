@@ -42,7 +42,7 @@ static const char *transport_error(struct bytes state)
 static void write_status(struct buf *out, const struct request *r, struct arena *mem)
 {
     /* For a server, a 4xx is the client's error. */
-    uint32_t min_error_status = r->origin == REQUEST_OUTSIDE ? 500 : 400;
+    uint32_t min_error_status = r->origin == REQUEST_INGRESS ? 500 : 400;
     bool client_aborted = r->outcome == REQUEST_ABORTED;
     const char *error = transport_error(r->state);
     if (r->status != 0)
@@ -71,7 +71,7 @@ static void write_attributes(struct buf *out, const struct request *r, const str
 {
     const uint32_t field = SPAN_ATTRIBUTES;
     const char *method = known_method(s->method);
-    bool outside = r->origin == REQUEST_OUTSIDE;
+    bool outside = r->origin == REQUEST_INGRESS;
     otlp_string(out, field, "http.request.method", bytes_str(method != NULL ? method : "_OTHER"));
     if (method == NULL)
         otlp_string(out, field, "http.request.method_original", s->method);
@@ -100,7 +100,7 @@ static void write_span(struct buf *out, const struct request *r, const struct re
     protobuf_string(out, SPAN_NAME,
                     bytes_str(arena_printf(mem, "%s " BYTES_FMT, method != NULL ? method : "HTTP",
                                            BYTES_ARG(r->service))));
-    protobuf_varint(out, SPAN_KIND, r->origin == REQUEST_OUTSIDE ? KIND_SERVER : KIND_CLIENT);
+    protobuf_varint(out, SPAN_KIND, r->origin == REQUEST_INGRESS ? KIND_SERVER : KIND_CLIENT);
     otlp_time(out, SPAN_START, s->start_us);
     otlp_time(out, SPAN_END, s->end_us);
     write_attributes(out, r, s);
@@ -117,7 +117,7 @@ static void write_group(struct buf *out, const char *service, const struct buf *
     otlp_string(out, OTLP_RESOURCE_ATTRIBUTES, "service.name", bytes_str(service));
     otlp_string(out, OTLP_RESOURCE_ATTRIBUTES, "service.instance.id", config->host);
     otlp_host_attributes(out, config);
-    otlp_group_items(out, &g, config);
+    otlp_begin_items(out, &g, config);
     buf_append(out, spans->data, spans->len);
     otlp_group_end(out, &g);
 }
@@ -148,7 +148,7 @@ struct otlp_spans_count otlp_spans_encode(struct buf *out, struct bytes *lines,
             count.malformed++;
             continue;
         }
-        write_span(r.origin == REQUEST_OUTSIDE ? &ingress : &mesh, &r, &s, &mem);
+        write_span(r.origin == REQUEST_INGRESS ? &ingress : &mesh, &r, &s, &mem);
         count.spans++;
     }
     write_group(out, "kith-ingress", &ingress, config);

@@ -20,17 +20,17 @@ static enum otlp_verdict deliver_points(struct telemetry_task *task, struct otlp
 static void push_report(struct telemetry_task *task, struct otlp_sender *sender,
                         const struct metrics_report *report, struct arena *mem)
 {
-    struct otlp_metrics left = {.wall_us = report->at_ms * KITH_MS};
+    struct otlp_metrics cursor = {.wall_us = report->at_ms * KITH_MS};
     struct buf body = {0};
     bool abandoned = false;
-    left.families_n = metric_families_list(&left.families, report, mem);
-    for (uint64_t points; (points = otlp_metrics_encode(&body, &left, task->config)) > 0;
+    cursor.families_n = metric_families_list(&cursor.families, report, mem);
+    for (uint64_t points; (points = otlp_metrics_encode(&body, &cursor, task->config)) > 0;
          buf_reset(&body)) {
         enum otlp_verdict verdict =
             abandoned ? OTLP_CANCELLED : deliver_points(task, sender, buf_bytes(&body), points);
         abandoned = verdict == OTLP_RETRY || verdict == OTLP_CANCELLED;
         if (verdict != OTLP_ACCEPTED)
-            telemetry_dropped(task, points, /* why= */ NULL);
+            telemetry_on_dropped(task, points, /* why= */ NULL);
     }
     buf_deinit(&body);
 }
@@ -80,9 +80,9 @@ static void export_lines(struct span_export *e, struct bytes lines)
         buf_reset(&body);
         struct otlp_spans_count count = otlp_spans_encode(&body, &lines, e->task->config);
         if (count.malformed > 0)
-            telemetry_dropped(e->task, count.malformed, "HAProxy has logged a malformed span");
+            telemetry_on_dropped(e->task, count.malformed, "HAProxy has logged a malformed span");
         if (count.spans > 0 && !deliver_spans(e, buf_bytes(&body), count.spans))
-            telemetry_dropped(e->task, count.spans, /* why= */ NULL);
+            telemetry_on_dropped(e->task, count.spans, /* why= */ NULL);
     }
     buf_deinit(&body);
 }

@@ -73,7 +73,7 @@ void protobuf_string(struct buf *out, uint32_t field, struct bytes value)
 {
     struct arena mem = {0};
     if (!wire_text_ok(value))
-        value = wire_text_make(&mem, value, REPLACEMENT_BYTES * value.len);
+        value = wire_text_sanitize(&mem, value, REPLACEMENT_BYTES * value.len);
     protobuf_bytes(out, field, value);
     arena_deinit(&mem);
 }

@@ -23,11 +23,11 @@ struct telemetry_task {
 bool telemetry_sleep(struct telemetry_task *task, kith_time us);
 
 /* Counts items that the receiver has accepted, and marks the sink as healthy. */
-void telemetry_sent(struct telemetry_task *task, uint64_t items);
-/* Records a failed attempt. The sink counts as failing until the next telemetry_sent(). */
-void telemetry_failed(struct telemetry_task *task, const char *why);
+void telemetry_on_sent(struct telemetry_task *task, uint64_t items);
+/* Records a failed attempt. The sink counts as failing until the next telemetry_on_sent(). */
+void telemetry_on_failure(struct telemetry_task *task, const char *why);
 /* Counts items that will never be sent. `why`, unless NULL, becomes the last error. */
-void telemetry_dropped(struct telemetry_task *task, uint64_t items, const char *why);
+void telemetry_on_dropped(struct telemetry_task *task, uint64_t items, const char *why);
 
 /* For metrics and traces, which other threads supply. Waits for at most `us`, or less if enough input has gathered,
  * and moves all of it into *ret. Returns the number of spans or reports. */

@@ -69,7 +69,7 @@ static bool is_enabled(const struct sink *s)
 static bool set_error(struct sink *s, const char *why)
 {
     struct arena mem = {0};
-    struct bytes text = wire_text_make(&mem, bytes_str(why), sizeof s->error - 1);
+    struct bytes text = wire_text_sanitize(&mem, bytes_str(why), sizeof s->error - 1);
     kith_time now_us = clock_now_us();
     snprintf(s->error, sizeof s->error, BYTES_FMT, BYTES_ARG(text));
     arena_deinit(&mem);
@@ -79,7 +79,7 @@ static bool set_error(struct sink *s, const char *why)
     return true;
 }
 
-void telemetry_sent(struct telemetry_task *task, uint64_t items)
+void telemetry_on_sent(struct telemetry_task *task, uint64_t items)
 {
     struct sink *s = sink_of(task);
     pthread_mutex_lock(&s->exporter->lock);
@@ -94,7 +94,7 @@ void telemetry_sent(struct telemetry_task *task, uint64_t items)
         log_line(LOG_INFO_, "telemetry: %s works again", telemetry_sink_name(task->sink));
 }
 
-void telemetry_failed(struct telemetry_task *task, const char *why)
+void telemetry_on_failure(struct telemetry_task *task, const char *why)
 {
     struct sink *s = sink_of(task);
     pthread_mutex_lock(&s->exporter->lock);
@@ -108,7 +108,7 @@ void telemetry_failed(struct telemetry_task *task, const char *why)
         log_line(LOG_WARN_, "telemetry: %s fails: %s", telemetry_sink_name(task->sink), why);
 }
 
-void telemetry_dropped(struct telemetry_task *task, uint64_t items, const char *why)
+void telemetry_on_dropped(struct telemetry_task *task, uint64_t items, const char *why)
 {
     struct sink *s = sink_of(task);
     pthread_mutex_lock(&s->exporter->lock);
@@ -197,10 +197,11 @@ void telemetry_queue_span(struct telemetry *t, struct bytes line)
         wake_task(s);
     pthread_mutex_unlock(&t->lock);
     if (full)
-        telemetry_dropped(&s->task, 1, "spans are dropped, because the receiver does not keep up");
+        telemetry_on_dropped(&s->task, 1,
+                             "spans are dropped, because the receiver does not keep up");
 }
 
-bool telemetry_sampling(struct telemetry *t, uint32_t *ret_ppm)
+bool telemetry_get_sample_rate(struct telemetry *t, uint32_t *ret_ppm)
 {
     pthread_mutex_lock(&t->lock);
     bool on = is_enabled(&t->sinks[TELEMETRY_SINK_OTLP_TRACES]);
@@ -264,7 +265,7 @@ static void start_task(struct sink *s)
     }
     release_task(s);
     snprintf(why, sizeof why, "its thread cannot be started: %s", strerror(error));
-    telemetry_failed(&s->task, why);
+    telemetry_on_failure(&s->task, why);
 }
 
 static void replace_tasks(struct telemetry *t)

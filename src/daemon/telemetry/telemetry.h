@@ -30,7 +30,7 @@ bool telemetry_poll(struct telemetry *t, struct telemetry_status *ret, struct ar
 /* ---- from any thread ---- */
 
 /* Gets the sampling rate in parts per million. Returns false if tracing is off. */
-bool telemetry_sampling(struct telemetry *t, uint32_t *ret_ppm);
+bool telemetry_get_sample_rate(struct telemetry *t, uint32_t *ret_ppm);
 /* Queues HAProxy's log line for a sampled request (core/mesh/requests.h). `line` has no newline. */
 void telemetry_queue_span(struct telemetry *t, struct bytes line);
 

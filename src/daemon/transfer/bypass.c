@@ -66,7 +66,7 @@ void bypass_close(struct bypass *b)
 static struct bypass_route *find_route(struct bypass *b, uint64_t route)
 {
     for (size_t i = 0; i < b->count; i++) {
-        if (b->routes[i].number == route)
+        if (b->routes[i].id == route)
             return &b->routes[i];
     }
     return NULL;
@@ -80,7 +80,7 @@ bool bypass_add_route(struct bypass *b, uint64_t route, const struct key32 *key)
         return false;
     if (!r)
         r = &b->routes[b->count++];
-    *r = (struct bypass_route){.number = route, .key = *key};
+    *r = (struct bypass_route){.id = route, .key = *key};
     return true;
 }
 
@@ -114,7 +114,7 @@ bool bypass_next_outgoing(struct bypass *b, uint64_t *ret_route, zmq_msg_t *ret)
     return false;
 }
 
-void bypass_send_failed(struct bypass *b, uint64_t route)
+void bypass_on_send_failure(struct bypass *b, uint64_t route)
 {
     pollset_touch(&b->item);
     bypass_send(b->socket, route, bytes_of(NULL, 0));

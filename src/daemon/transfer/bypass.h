@@ -20,7 +20,7 @@
 #define BYPASS_BUDGET     64 /* frames that the peer's thread forwards per loop iteration */
 
 struct bypass_route {
-    uint64_t number;
+    uint64_t id;
     struct key32 key; /* the sender's key; zero if keys are not in use */
 };
 
@@ -47,7 +47,7 @@ bool bypass_divert(struct bypass *b, uint64_t route, const struct key32 *key, zm
 /* Gets the next outgoing frame and its route. Returns false if there is none. */
 bool bypass_next_outgoing(struct bypass *b, uint64_t *ret_route, zmq_msg_t *ret);
 /* Reports that an outgoing frame could not be sent. */
-void bypass_send_failed(struct bypass *b, uint64_t route);
+void bypass_on_send_failure(struct bypass *b, uint64_t route);
 
 /* The end in the streams' thread: one socket for both directions. */
 void *bypass_connect(void *context);

@@ -62,14 +62,14 @@ static bool is_capability_list(struct bytes b)
     return true;
 }
 
-/* Starts rsync on a view of `dir` in which no symbolic link is followed, where supported (beneath_view()). Otherwise
- * a running container could replace a directory by a link to the host's files while rsync reads it. */
+/* Starts rsync on a view of `dir` in which no symbolic link is followed, where supported (beneath_open_view()).
+ * Otherwise a running container could replace a directory by a link to the host's files while rsync reads it. */
 static int start_as_root(struct transfer *transfer, struct pollset *set, struct program_plan *plan,
                          const char *dir, const char **source, struct arena *mem, struct buf *why)
 {
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc = 1;
 
-    plan->extra_fd = fd >= 0 ? beneath_view(fd) : -1;
+    plan->extra_fd = fd >= 0 ? beneath_open_view(fd) : -1;
     *source = arena_printf(mem, "/proc/self/fd/%d/", PROGRAM_FD);
     if (plan->extra_fd < 0) {
         buf_printf(why, "cannot open %s: %s", dir, strerror(errno));
@@ -94,7 +94,7 @@ static int start_rsync_server(struct transfer *transfer, struct pollset *set, co
                  arena_printf(mem, "-lHogDtpAXrSze." BYTES_FMT, BYTES_ARG(wanted->abilities)),
                  "--compress-choice=lz4", "--inplace"},
         .piped = true,
-        .ended = on_program_ended,
+        .on_exit = on_program_ended,
         .arg = transfer};
     const char **next = plan.argv;
 

@@ -32,7 +32,7 @@ kith_time pacer_next_send(const struct pacer *p, kith_time now_us)
 {
     kith_time at_us = p->drained_us - FLOW_BURST_US / 2;
 
-    return p->per_s == 0 || at_us < now_us ? now_us : at_us;
+    return p->bytes_per_s == 0 || at_us < now_us ? now_us : at_us;
 }
 
 /* Returns the time from which the sending budget accrues. It is in the past only after a late wakeup. */
@@ -45,19 +45,20 @@ static kith_time budget_start(const struct pacer *p, kith_time now_us)
 
 size_t pacer_allowance(const struct pacer *p, size_t want, kith_time now_us)
 {
-    if (p->per_s == 0)
+    if (p->bytes_per_s == 0)
         return want;
     if (pacer_next_send(p, now_us) > now_us)
         return 0;
     kith_time budget_us = now_us + FLOW_BURST_US - budget_start(p, now_us);
-    uint64_t allowed = (uint64_t)budget_us * p->per_s / KITH_SEC + 1;
+    uint64_t allowed = (uint64_t)budget_us * p->bytes_per_s / KITH_SEC + 1;
 
     return want < allowed ? want : (size_t)allowed;
 }
 
 void pacer_record_sent(struct pacer *p, size_t len, kith_time now_us)
 {
-    if (p->per_s == 0)
+    if (p->bytes_per_s == 0)
         return;
-    p->drained_us = budget_start(p, now_us) + (kith_time)((uint64_t)len * KITH_SEC / p->per_s);
+    p->drained_us =
+        budget_start(p, now_us) + (kith_time)((uint64_t)len * KITH_SEC / p->bytes_per_s);
 }

@@ -44,7 +44,7 @@ uint64_t flow_window_end(const struct flow *f);
 bool flow_needs_update(const struct flow *f);
 
 struct pacer {
-    uint64_t per_s;       /* 0: no limit */
+    uint64_t bytes_per_s; /* 0: no limit */
     kith_time drained_us; /* when all data sent so far will have drained at this rate */
 };
 

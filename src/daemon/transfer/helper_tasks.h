@@ -17,32 +17,32 @@ struct helper_tasks { /* The caller sets all fields except `running`. The pointe
 };
 
 struct helper_plan {
-    uint64_t number;
+    uint64_t request_id;
     const char *argv[PROGRAM_ARGS_MAX];
     struct bytes order;
-    struct bytes name;     /* for helper_tasks_cancel(); may be empty */
-    const char *too_large; /* static; the reason if the result does not fit a frame */
+    struct bytes name;           /* for helper_tasks_cancel(); may be empty */
+    const char *too_large_error; /* static; the reason if the result does not fit a frame */
     /* If set, it is called in place of the common done(), and with NULL if the task is cancelled. */
     void (*done)(void *arg, const struct event_data_moved *e);
     void *arg;
 };
 
-struct helper_ends { /* the standard output and input of a task; the caller closes them */
+struct helper_fds { /* the standard output and input of a task; the caller closes them */
     int from_fd, to_fd;
 };
 
 /* Starts a task. done() is called once, before this returns if the task cannot start. */
-void helper_tasks_start(struct helper_tasks *all, const struct helper_plan *plan);
+void helper_tasks_start(struct helper_tasks *tasks, const struct helper_plan *plan);
 /* Like helper_tasks_start(), but returns the task's stdout and stdin in *ret, for a stream. If the task cannot
  * start, returns NULL with the reason appended to *why, and does not call done(). */
-struct helper_task *helper_tasks_start_piped(struct helper_tasks *all,
-                                             const struct helper_plan *plan,
-                                             struct helper_ends *ret, struct buf *why);
+struct helper_task *helper_tasks_start_piped(struct helper_tasks *tasks,
+                                             const struct helper_plan *plan, struct helper_fds *ret,
+                                             struct buf *why);
 /* Kills and frees a task, without calling done(). */
 void helper_tasks_kill(struct helper_task *task);
 /* Kills the task with this name, if any. No result is reported; a task's own done() is called with NULL. */
-void helper_tasks_cancel(struct helper_tasks *all, struct bytes name);
+void helper_tasks_cancel(struct helper_tasks *tasks, struct bytes name);
 /* Cancels all tasks. */
-void helper_tasks_deinit(struct helper_tasks *all);
+void helper_tasks_deinit(struct helper_tasks *tasks);
 
 #endif

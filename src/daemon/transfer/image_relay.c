@@ -203,7 +203,7 @@ static int start_server(struct image_relay *r, struct stream *stream, const char
     struct program_plan plan = {
         .argv = {c->kith_image, "serve", c->store, reference, c->image_bytes, NULL},
         .piped = true,
-        .ended = on_server_exit,
+        .on_exit = on_server_exit,
         .arg = s};
 
     s->relay = r;

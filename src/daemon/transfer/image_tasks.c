@@ -15,7 +15,7 @@
 static void encode_inventory(struct buf *out, const char *store, struct arena *mem)
 {
     uint32_t n;
-    const struct bytes *references = images_references(store, &n, mem);
+    const struct bytes *references = images_list_references(store, &n, mem);
     struct image_row *rows = arena_array(mem, n, sizeof(*rows));
     struct image_inventory inventory = {.images = rows};
     struct image image;
@@ -46,14 +46,14 @@ static void store_catalog(const char *store, struct bytes encoded, struct buf *r
 
 /* ---- kith-image ---- */
 
-static void start_kith_image(struct image_tasks *all, const struct effect_images *e)
+static void start_kith_image(struct image_tasks *tasks, const struct effect_images *e)
 {
-    const struct image_relay_config *c = all->config;
+    const struct image_relay_config *c = tasks->config;
     struct arena mem = {0};
-    struct helper_plan plan = {.number = e->number,
+    struct helper_plan plan = {.request_id = e->number,
                                .argv = {c->kith_image, "resolve", c->store},
                                .order = e->order,
-                               .too_large =
+                               .too_large_error =
                                    "the descriptions of the images are too large: split the stack"};
 
     if (e->task == IMAGES_TASK_COPY) {
@@ -69,27 +69,27 @@ static void start_kith_image(struct image_tasks *all, const struct effect_images
         plan.argv[1] = "accept";
         plan.argv[3] = c->image_bytes;
     }
-    helper_tasks_start(all->helpers, &plan);
+    helper_tasks_start(tasks->helpers, &plan);
     arena_deinit(&mem);
 }
 
-void image_tasks_effect(struct image_tasks *all, const struct effect_images *e)
+void image_tasks_on_effect(struct image_tasks *tasks, const struct effect_images *e)
 {
     struct buf why = {0}, result = {0};
 
-    (void)image_relay_listen(all->relay, &e->cluster, &why);
+    (void)image_relay_listen(tasks->relay, &e->cluster, &why);
     if (e->task == IMAGES_TASK_CATALOG)
-        store_catalog(all->config->store, e->order, &result, &why);
+        store_catalog(tasks->config->store, e->order, &result, &why);
     else if (e->task == IMAGES_TASK_LAYER && !why.len)
-        layer_uploads_write(all->config->store, strtoull(all->config->image_bytes, NULL, 10),
+        layer_uploads_write(tasks->config->store, strtoull(tasks->config->image_bytes, NULL, 10),
                             e->order, &result, &why);
     else if (!why.len)
-        start_kith_image(all, e);
+        start_kith_image(tasks, e);
     if (e->task == IMAGES_TASK_CATALOG || e->task == IMAGES_TASK_LAYER || why.len)
-        all->helpers->done(all->helpers->arg,
-                           &(struct event_data_moved){.number = e->number,
-                                                      .why = buf_bytes(&why),
-                                                      .result = buf_bytes(&result)});
+        tasks->helpers->done(tasks->helpers->arg,
+                             &(struct event_data_moved){.number = e->number,
+                                                        .why = buf_bytes(&why),
+                                                        .result = buf_bytes(&result)});
     buf_deinit(&why);
     buf_deinit(&result);
 }

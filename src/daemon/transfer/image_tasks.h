@@ -12,6 +12,6 @@ struct image_tasks { /* the pointers are borrowed */
 };
 
 /* `e->order` is the task's input, and `e->number` identifies its result. */
-void image_tasks_effect(struct image_tasks *all, const struct effect_images *e);
+void image_tasks_on_effect(struct image_tasks *tasks, const struct effect_images *e);
 
 #endif

@@ -25,7 +25,7 @@
 #define RSYNC_VANISHED                                                                             \
     24 /* exit status: source files vanished, which is normal under a running service */
 #define PROBE_HOST_FAULT                                                                           \
-    2 /* exit status of `kith-run probe` if the host is at fault (CHILD_HOST) */
+    2 /* exit status of `kith-run probe` if the host is at fault (CHILD_HOST_ERROR) */
 #define SHELL_PROGRAM_MAX (64u << 20)
 
 enum state {
@@ -51,10 +51,10 @@ struct move {
     struct buf why;             /* the error of the last stream or step; empty: none */
     struct lineage_found found; /* describes any data that was already at the destination */
     bool retryable;             /* the stream's failure was transient */
-    bool by_host;               /* the failure is this host's fault */
+    bool host_fault;            /* the failure is this host's fault */
     uint64_t bytes;
     kith_time progress_us; /* when a stream last closed with data received, or the move started */
-    kith_time next_us, backoff_us;
+    kith_time next_tick_us, backoff_us;
 };
 
 TAILQ_HEAD(move_list, move);
@@ -102,10 +102,10 @@ static void finish_move(struct move *m, const char *why)
                                  .bytes = m->bytes,
                                  .why = bytes_str(why),
                                  .aside = m->found.retained,
-                                 .by_host = m->by_host};
+                                 .by_host = m->host_fault};
 
     if (m->effect.pass != DATA_PASS_GIVE_UP && m->effect.number != 0)
-        mover->config->moved(mover->config->arg, &e);
+        mover->config->on_moved(mover->config->arg, &e);
     free_move(m);
     start_next(mover);
 }
@@ -129,7 +129,7 @@ static void remove_staged(struct move *m)
     struct program_plan plan = {.uid = m->dir.uid,
                                 .gid = m->dir.gid,
                                 .argv = {"rm", "-rf", "--one-file-system", m->dir.incoming, NULL},
-                                .ended = on_cleaned,
+                                .on_exit = on_cleaned,
                                 .arg = m};
     struct buf why = {0};
 
@@ -158,7 +158,7 @@ static void on_synced(void *arg, int status, const char *why)
 static void sync_staged(struct move *m)
 {
     struct program_plan plan = {
-        .argv = {"sync", "-f", m->dir.incoming, NULL}, .ended = on_synced, .arg = m};
+        .argv = {"sync", "-f", m->dir.incoming, NULL}, .on_exit = on_synced, .arg = m};
     struct buf why = {0};
 
     m->state = STATE_SYNCING;
@@ -173,7 +173,7 @@ static void schedule_retry(struct move *m)
              BYTES_ARG(m->effect.service), BYTES_ARG(m->effect.slot), BYTES_ARG(m->effect.uri),
              buf_cstr(&m->why));
     m->state = STATE_BACKOFF;
-    m->next_us = clock_now_us() + m->backoff_us;
+    m->next_tick_us = clock_now_us() + m->backoff_us;
     m->backoff_us = kith_time_min(2 * m->backoff_us, MOVE_BACKOFF_MAX_US);
 }
 
@@ -297,7 +297,7 @@ static bool abort_if_disk_low(struct move *m)
 /* Returns the path of rsync's remote shell, or NULL with the reason in *why. rsync runs as the service's user, who
  * may have no access to kith-run, for example below /root. So kith-run is copied into the data directory, once per
  * run of the daemon. */
-static const char *remote_shell(struct move *m, struct buf *why)
+static const char *prepare_remote_shell(struct move *m, struct buf *why)
 {
     const struct mover_config *c = m->mover->config;
     char *path = arena_printf(&m->mem, "%s/rsh", c->data);
@@ -323,7 +323,7 @@ static const char *remote_shell(struct move *m, struct buf *why)
 
 static int start_rsync(struct move *m, int child_fd, struct buf *why)
 {
-    const char *shell = remote_shell(m, why);
+    const char *shell = prepare_remote_shell(m, why);
 
     if (!shell)
         return 1;
@@ -335,7 +335,7 @@ static int start_rsync(struct move *m, int child_fd, struct buf *why)
                  /* Compare nanoseconds: a file may change twice in a second. */
                  "--modify-window=-1", "-e", arena_printf(&m->mem, "'%s' rsh", shell)},
         .extra_fd = child_fd,
-        .ended = on_copied,
+        .on_exit = on_copied,
         .arg = m};
     const char **next = plan.argv;
 
@@ -357,7 +357,7 @@ static void start_copy(struct move *m)
     struct buf why = {0};
 
     m->state = STATE_COPYING;
-    m->next_us = clock_now_us() + DISK_CHECK_US;
+    m->next_tick_us = clock_now_us() + DISK_CHECK_US;
     pool_layout_unlink(m->dir.target); /* such a link points to data from before a failover */
     lineage_reuse(m->dir.target, m->dir.incoming, &m->effect.data);
     int failed = staging_dir_make(&m->dir, &why);
@@ -410,7 +410,7 @@ static void on_emptied(void *arg, int status, const char *why)
                      "--acls", "--force-local", "--directory", files, "--file",
                      storage_blob_path(&m->mem, m->mover->config->data, m->effect.seed),
                      m->effect.keep_times ? NULL : "--touch", NULL},
-            .ended = on_unpacked,
+            .on_exit = on_unpacked,
             .arg = m};
 
         (void)program_start(&m->program, m->mover->config->set, &plan, &error);
@@ -427,7 +427,7 @@ static void on_emptied(void *arg, int status, const char *why)
 static void create_volume(struct move *m)
 {
     struct program_plan plan = {.argv = {"rm", "-rf", "--one-file-system", m->dir.incoming, NULL},
-                                .ended = on_emptied,
+                                .on_exit = on_emptied,
                                 .arg = m};
     struct buf why = {0};
 
@@ -454,7 +454,7 @@ static void merge_files(struct move *m)
                                 .argv = {c->kith_run, "sync",
                                          storage_blob_path(&m->mem, c->data, m->effect.seed),
                                          m->dir.target, NULL},
-                                .ended = on_merged,
+                                .on_exit = on_merged,
                                 .arg = m};
     struct buf why = {0};
 
@@ -470,7 +470,7 @@ static void on_probed(void *arg, int status, const char *why)
 {
     struct move *m = arg;
 
-    m->by_host = status == PROBE_HOST_FAULT;
+    m->host_fault = status == PROBE_HOST_FAULT;
     finish_move(m, status == 0 ? "" : program_strip_name(&m->program, why));
 }
 
@@ -483,7 +483,7 @@ static void start_probe(struct move *m)
                                 .argv = {c->kith_run, "probe", c->data,
                                          arena_printf(&m->mem, "%" PRIu64, c->image_bytes), NULL},
                                 .extra_fd = fd,
-                                .ended = on_probed,
+                                .on_exit = on_probed,
                                 .arg = m};
     struct buf why = {0};
 
@@ -595,7 +595,7 @@ static struct move *find_superseded(const struct mover *mover, const struct effe
     return NULL;
 }
 
-void mover_effect(struct mover *mover, const struct effect_move_data *e)
+void mover_on_effect(struct mover *mover, const struct effect_move_data *e)
 {
     const char *default_user = mover->config->default_user;
     struct move *m = find_superseded(mover, e);
@@ -634,9 +634,9 @@ void mover_tick(struct mover *mover, kith_time now_us)
 
     TAILQ_FOREACH(m, &mover->list, link)
     {
-        if (now_us < m->next_us || (m->state != STATE_BACKOFF && m->state != STATE_COPYING))
+        if (now_us < m->next_tick_us || (m->state != STATE_BACKOFF && m->state != STATE_COPYING))
             continue;
-        m->next_us = now_us + DISK_CHECK_US;
+        m->next_tick_us = now_us + DISK_CHECK_US;
         if (m->state == STATE_BACKOFF)
             start_copy(m);
         else
@@ -653,7 +653,7 @@ kith_time mover_deadline(const struct mover *mover)
     TAILQ_FOREACH(m, &mover->list, link)
     {
         if (m->state == STATE_COPYING || m->state == STATE_BACKOFF)
-            at_us = kith_time_min(at_us, m->next_us);
+            at_us = kith_time_min(at_us, m->next_tick_us);
     }
     return at_us;
 }

@@ -40,7 +40,7 @@ struct mover_config { /* borrowed until mover_free() */
     const char *kith_run;     /* path of kith-run, which serves as rsync's remote shell */
     const char *default_user; /* for services without a user; NULL or empty: the daemon's */
     uint64_t image_bytes;     /* size limit of a fetched image; 0: unlimited */
-    void (*moved)(void *arg, const struct event_data_moved *e);
+    void (*on_moved)(void *arg, const struct event_data_moved *e);
     void *arg;
 };
 
@@ -49,7 +49,7 @@ void mover_free(struct mover *m); /* before stream_set_free(); keeps staged data
 
 /* Queues the operation that `e->pass` selects: a copy, a removal, creating or updating a volume, or probing whether
  * an instance could start here. `e->slot` is the replica position of the service that owns the data. */
-void mover_effect(struct mover *m, const struct effect_move_data *e);
+void mover_on_effect(struct mover *m, const struct effect_move_data *e);
 
 /* Runs due retries and disk space checks. Call it after each pollset_wait(). */
 void mover_tick(struct mover *m, kith_time now_us);

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 /* One end of a snapshot transfer. It lives until its task has exited and its stream has closed. */
-struct pass {
+struct transfer {
     struct helper_tasks *helpers;
     struct helper_task *task; /* NULL once the sending task has exited */
     struct stream *stream;    /* NULL once closed */
@@ -15,10 +15,10 @@ struct pass {
     struct buf why; /* the stream's error, unless the task's exit caused it */
 };
 
-static void free_pass(struct pass *p)
+static void free_transfer(struct transfer *t)
 {
-    buf_deinit(&p->why);
-    mem_free(p);
+    buf_deinit(&t->why);
+    mem_free(t);
 }
 
 /* ---- sending, on the volume's host ---- */
@@ -26,21 +26,21 @@ static void free_pass(struct pass *p)
 /* The stream stays open until all of the task's output is sent. */
 static void on_sent(void *arg, const struct event_data_moved *e)
 {
-    struct pass *p = arg;
+    struct transfer *t = arg;
 
-    p->task = NULL;
-    stream_finish(p->stream,
+    t->task = NULL;
+    stream_finish(t->stream,
                   e && !e->why.len ? NULL : "the volume's host has not sent all of the snapshot");
 }
 
 static void on_outgoing_ended(void *arg, const struct stream_result *result)
 {
-    struct pass *p = arg;
+    struct transfer *t = arg;
 
     (void)result;
-    if (p->task)
-        helper_tasks_kill(p->task);
-    free_pass(p);
+    if (t->task)
+        helper_tasks_kill(t->task);
+    free_transfer(t);
 }
 
 int pool_relay_accept(void *arg, struct stream *s, const struct stream_call *call,
@@ -60,8 +60,8 @@ int pool_relay_accept(void *arg, struct stream *s, const struct stream_call *cal
         buf_str(why, "the request names no snapshot");
         return 1;
     }
-    struct pass *p = mem_alloc(sizeof(*p));
-    struct helper_ends ends;
+    struct transfer *t = mem_alloc(sizeof(*t));
+    struct helper_fds ends;
 
     backup_order_encode(&order, &(struct backup_order){.task = BACKUP_TASK_POOL,
                                                        .pool = {.task = POOL_TASK_SEND,
@@ -69,15 +69,15 @@ int pool_relay_accept(void *arg, struct stream *s, const struct stream_call *cal
                                                                 .snapshot.id = wanted.snapshot}});
     plan.order = buf_bytes(&order);
     plan.done = on_sent;
-    plan.arg = p;
-    p->stream = s;
-    p->task = helper_tasks_start_piped(r->helpers, &plan, &ends, why);
+    plan.arg = t;
+    t->stream = s;
+    t->task = helper_tasks_start_piped(r->helpers, &plan, &ends, why);
     buf_deinit(&order);
-    if (!p->task) {
-        free_pass(p);
+    if (!t->task) {
+        free_transfer(t);
         return 1;
     }
-    *ret = (struct stream_user){ends.from_fd, ends.to_fd, on_outgoing_ended, p};
+    *ret = (struct stream_user){ends.from_fd, ends.to_fd, on_outgoing_ended, t};
     return 0;
 }
 
@@ -86,55 +86,56 @@ int pool_relay_accept(void *arg, struct stream *s, const struct stream_call *cal
 /* The task gets EOF on its input, and decides whether the snapshot is complete. */
 static void on_incoming_ended(void *arg, const struct stream_result *result)
 {
-    struct pass *p = arg;
+    struct transfer *t = arg;
 
-    p->stream = NULL;
-    p->bytes = result->received;
+    t->stream = NULL;
+    t->bytes = result->received;
     if (result->why && (result->retryable || !result->received))
-        buf_str(&p->why, result->why);
+        buf_str(&t->why, result->why);
 }
 
 static void on_received(void *arg, const struct event_data_moved *e)
 {
-    struct pass *p = arg;
-    bool stream_failed = p->why.len > 0;
+    struct transfer *t = arg;
+    bool stream_failed = t->why.len > 0;
 
-    if (p->stream)
-        stream_abort(p->stream, "the standby has ended the pass");
+    if (t->stream)
+        stream_abort(t->stream, "the standby has ended the pass");
     if (e) {
         struct event_data_moved outcome = *e;
 
-        outcome.bytes = p->bytes;
+        outcome.bytes = t->bytes;
         if (e->why.len && stream_failed)
-            outcome.why = buf_bytes(&p->why);
-        p->helpers->done(p->helpers->arg, &outcome);
+            outcome.why = buf_bytes(&t->why);
+        t->helpers->done(t->helpers->arg, &outcome);
     }
-    free_pass(p);
+    free_transfer(t);
 }
 
 void pool_relay_receive(struct pool_relay *r, struct helper_plan plan,
                         const struct effect_data_backup *e)
 {
-    struct pass *p = mem_alloc(sizeof(*p));
-    struct helper_ends ends;
+    struct transfer *t = mem_alloc(sizeof(*t));
+    struct helper_fds ends;
     struct stream_call call = {
         .node = e->from, .purpose = bytes_str(POOL_RELAY_PURPOSE), .header = e->header};
 
     plan.done = on_received;
-    plan.arg = p;
-    p->helpers = r->helpers;
-    p->task = helper_tasks_start_piped(r->helpers, &plan, &ends, &p->why);
-    if (p->task)
-        p->stream =
+    plan.arg = t;
+    t->helpers = r->helpers;
+    t->task = helper_tasks_start_piped(r->helpers, &plan, &ends, &t->why);
+    if (t->task)
+        t->stream =
             stream_set_open(r->streams, &call, e->uri, &e->cluster,
-                            &(struct stream_user){ends.from_fd, ends.to_fd, on_incoming_ended, p});
-    if (p->stream)
+                            &(struct stream_user){ends.from_fd, ends.to_fd, on_incoming_ended, t});
+    if (t->stream)
         return;
-    if (p->task) {
-        helper_tasks_kill(p->task);
+    if (t->task) {
+        helper_tasks_kill(t->task);
         close(ends.from_fd);
         close(ends.to_fd);
-        buf_str(&p->why, "this host has too many streams");
+        buf_str(&t->why, "this host has too many streams");
     }
-    on_received(p, &(struct event_data_moved){.number = plan.number, .why = buf_bytes(&p->why)});
+    on_received(t,
+                &(struct event_data_moved){.number = plan.request_id, .why = buf_bytes(&t->why)});
 }

@@ -16,8 +16,8 @@
 void pool_watch_begin(struct pool_watch *w, kith_time now_us)
 {
     w->image_deadline_us = now_us + IMAGE_WAIT_US;
-    if (!w->next_us)
-        w->next_us = now_us + POLL_MIN_US;
+    if (!w->next_check_us)
+        w->next_check_us = now_us + POLL_MIN_US;
 }
 
 /* A failure only delays the next attempt. The next replication pass reports why the pool cannot grow. */
@@ -59,11 +59,11 @@ void pool_watch_tick(struct pool_watch *w, kith_time now_us)
         return;
     if (access(arena_printf(&mem, "%s/data/" POOL_IMAGE, w->data), F_OK) != 0 ||
         !pool_layout_measure(arena_printf(&mem, "%s/data/" POOL_DIRECTORY, w->data), &pool)) {
-        w->next_us = now_us < w->image_deadline_us ? now_us + POLL_MIN_US : 0;
+        w->next_check_us = now_us < w->image_deadline_us ? now_us + POLL_MIN_US : 0;
     } else {
         kith_time pause_us = kith_time_min((kith_time)(pool.left / BYTES_PER_US / 2), POLL_MAX_US);
 
-        w->next_us = now_us + (pause_us > POLL_MIN_US ? pause_us : POLL_MIN_US);
+        w->next_check_us = now_us + (pause_us > POLL_MIN_US ? pause_us : POLL_MIN_US);
         if (pool.left < pool.headroom && !w->growing && now_us >= w->retry_us)
             grow_pool(w);
     }
@@ -72,5 +72,5 @@ void pool_watch_tick(struct pool_watch *w, kith_time now_us)
 
 kith_time pool_watch_deadline(const struct pool_watch *w)
 {
-    return w->next_us ? w->next_us : KITH_NEVER;
+    return w->next_check_us ? w->next_check_us : KITH_NEVER;
 }

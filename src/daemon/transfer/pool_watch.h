@@ -11,7 +11,7 @@ struct pool_watch { /* The caller sets the first three fields, which are borrowe
     struct helper_tasks *helpers;
     const struct helper_plan *plan; /* runs kith-backup */
     const char *data;
-    kith_time next_us;           /* time of the next measurement; 0: not watching */
+    kith_time next_check_us;     /* time of the next measurement; 0: not watching */
     kith_time image_deadline_us; /* stop watching if no pool image exists by then */
     kith_time retry_us;          /* earliest time for the next attempt to grow */
     bool growing;

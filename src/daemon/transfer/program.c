@@ -99,8 +99,8 @@ static void on_program_exit(void *arg)
     read_stderr(p);
     p->stderr_text[p->stderr_len] = '\0';
     release_program(p);
-    p->ended(p->arg, WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status),
-             format_exit_reason(p, status, text, sizeof(text)));
+    p->on_exit(p->arg, WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status),
+               format_exit_reason(p, status, text, sizeof(text)));
 }
 
 /* Killed processes that are not reaped yet. Waiting could block for as long as their disk I/O takes, so they are
@@ -173,7 +173,7 @@ static int spawn_child(pid_t *ret, char **argv, const int child_fds[4])
         .fds_n = PROGRAM_FD + (child_fds[PROGRAM_FD] > 0),
         .close_others = true,
         .sets_mask = true,
-        .defaults = SPAWN_ALL_SIGNALS,
+        .reset_signals = SPAWN_ALL_SIGNALS,
         .group = SPAWN_OWN_GROUP,
     };
     int r = spawn_start(ret, &plan);
@@ -234,7 +234,7 @@ int program_start(struct program *p, struct pollset *set, struct program_plan *p
     char *argv[PROGRAM_ARGS_MAX + 4];
 
     reap_killed(/* pid= */ 0);
-    *p = (struct program){.set = set, .ended = plan->ended, .arg = plan->arg};
+    *p = (struct program){.set = set, .on_exit = plan->on_exit, .arg = plan->arg};
     snprintf(p->name, sizeof(p->name), "%s", basename(plan->argv[0]));
     if (!find_executable(plan->argv[0], path) || !find_executable("setpriv", setpriv)) {
         buf_printf(why, "%s is not installed: run `apt install %s`", plan->argv[0], plan->argv[0]);

@@ -31,7 +31,7 @@ struct program { /* must not move in memory while running */
     char stderr_text[PROGRAM_STDERR_MAX]; /* the start of its standard error */
     size_t stderr_len;
     char name[32];
-    program_ended *ended;
+    program_ended *on_exit;
     void *arg;
     bool running;
 };
@@ -46,7 +46,7 @@ struct program_plan {
         /* With `piped`, program_start() sets these to the program's stdout and stdin. The caller closes them. */
         to_fd;
     bool piped; /* false: stdin and stdout are /dev/null */
-    program_ended *ended;
+    program_ended *on_exit;
     void *arg;
 };
 

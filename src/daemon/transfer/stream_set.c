@@ -140,7 +140,8 @@ static void on_dial_event(void *arg)
     const char *why = "its connection broke";
     enum dial_event event;
 
-    while (!s->closed && (event = dial_watch(&s->dial, clock_now_us(), &why)) != DIAL_NOTHING) {
+    while (!s->closed &&
+           (event = dial_next_event(&s->dial, clock_now_us(), &why)) != DIAL_NOTHING) {
         if (event == DIAL_UP)
             pollset_want_out(&s->dial.item, true);
         else if (event == DIAL_DOWN || !s->dial.socket) /* otherwise libzmq keeps retrying */
@@ -183,7 +184,7 @@ struct stream *stream_set_open(struct stream_set *streams, const struct stream_c
                                .arg = s};
 
     identity_random(id + 1, sizeof(id) - 1);
-    s->pacer.per_s = call->rate;
+    s->pacer.bytes_per_s = call->rate;
     encode_open_frame(s, call);
     dial_init(&s->dial, &dial, uri, bytes_of(id, sizeof(id)));
     stream_begin(s, user);
@@ -213,7 +214,7 @@ static void handle_open(struct stream *s, const struct stream_open *open, kith_t
     struct stream_user user;
     struct buf why = {0};
 
-    s->pacer.per_s = open->rate;
+    s->pacer.bytes_per_s = open->rate;
     s->flow.send_limit = open->room;
     if (!purpose)
         buf_printf(&why, "that host does not support streams of type \"" BYTES_FMT "\"",
@@ -235,13 +236,13 @@ static void handle_open(struct stream *s, const struct stream_open *open, kith_t
 static void accept_stream(struct stream_set *streams, const struct effect_stream *e)
 {
     kith_time now_us = clock_now_us();
-    struct ulid any = {0};
+    struct ulid any_cluster = {0};
     struct arena mem = {0};
     struct stream_open open;
     struct wire_error err;
     struct frame frame;
 
-    if (frame_unpack(&frame, e->frame, &any, &err) != 0)
+    if (frame_unpack(&frame, e->frame, &any_cluster, &err) != 0)
         return; /* not expected: the state machine has already parsed the frame */
     struct stream *s = add_stream(streams, &e->node, &frame.envelope.cluster, now_us);
 
@@ -253,7 +254,7 @@ static void accept_stream(struct stream_set *streams, const struct effect_stream
     arena_deinit(&mem);
 }
 
-void stream_set_effect(struct stream_set *streams, const struct effect_stream *e)
+void stream_set_on_effect(struct stream_set *streams, const struct effect_stream *e)
 {
     struct stream *s;
 
@@ -284,7 +285,7 @@ static struct stream *find_by_route(const struct stream_set *streams, uint64_t r
 static void on_bypass(void *arg)
 {
     struct stream_set *streams = arg;
-    struct ulid any = {0};
+    struct ulid any_cluster = {0};
     struct frame frame;
     struct wire_error err;
     uint64_t route;
@@ -299,7 +300,7 @@ static void on_bypass(void *arg)
             continue;
         if (in.len == 0)
             stream_close_retryable(s, "its connection broke", /* notify= */ false);
-        else if (frame_unpack(&frame, in, &any, &err) != 0)
+        else if (frame_unpack(&frame, in, &any_cluster, &err) != 0)
             stream_close(s, "the other side sent an invalid frame", /* notify= */ true);
         else
             stream_handle_frame(s, &frame, clock_now_us());
@@ -366,7 +367,7 @@ struct stream_set *stream_set_new(const struct stream_set_config *c)
     streams->context = zmq_ctx_new();
     assert(streams->context);
     streams->bypass = bypass_connect(c->context);
-    streams->pacer.per_s = c->rate;
+    streams->pacer.bytes_per_s = c->rate;
     TAILQ_INIT(&streams->list);
     pollset_add(c->set, &streams->bypass_item, streams->bypass, on_bypass, streams);
     return streams;

@@ -94,7 +94,7 @@ void stream_finish(struct stream *s, const char *why);
 void stream_abort(struct stream *s, const char *why);
 
 /* Handles EFFECT_STREAM: accepts a stream that the state machine has admitted, or closes all streams with a member. */
-void stream_set_effect(struct stream_set *s, const struct effect_stream *e);
+void stream_set_on_effect(struct stream_set *s, const struct effect_stream *e);
 
 /* Handles timeouts, keepalives and throttled sends, and frees closed streams. Call it after each pollset_wait(). */
 void stream_set_tick(struct stream_set *s, kith_time now_us);

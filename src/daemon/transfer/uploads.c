@@ -23,7 +23,7 @@ struct upload {
     struct staging_dir dir;
     int fd;
     crypto_hash_sha256_state hash;
-    kith_time last_us;
+    kith_time last_write_us;
     struct arena mem;
 };
 
@@ -39,11 +39,11 @@ static void drop_upload(struct upload **slot)
 }
 
 /* Returns the upload's slot, otherwise a free slot, otherwise NULL. */
-static struct upload **find_slot(struct uploads *all, uint64_t id)
+static struct upload **find_slot(struct uploads *uploads, uint64_t id)
 {
     struct upload **vacant = NULL;
 
-    for (struct upload **slot = all->items; slot < all->items + UPLOADS_MAX; slot++) {
+    for (struct upload **slot = uploads->items; slot < uploads->items + UPLOADS_MAX; slot++) {
         if (*slot && (*slot)->id == id)
             return slot;
         if (!*slot)
@@ -91,7 +91,7 @@ static void append_part(struct upload *u, struct bytes data, struct buf *why)
     (void)sync_file_range(u->fd, (off_t)u->received, (off_t)data.len, SYNC_FILE_RANGE_WRITE);
     crypto_hash_sha256_update(&u->hash, data.data, data.len);
     u->received += data.len;
-    u->last_us = clock_now_us();
+    u->last_write_us = clock_now_us();
 }
 
 static void complete_upload(struct upload *u, struct buf *why)
@@ -120,10 +120,10 @@ static void complete_upload(struct upload *u, struct buf *why)
         (void)lineage_install(u->dir.incoming, u->dir.target, &lineage, &found, why);
 }
 
-void uploads_write(struct uploads *all, const char *data, const struct effect_blob *part,
+void uploads_write(struct uploads *uploads, const char *data, const struct effect_blob *part,
                    struct buf *why)
 {
-    struct upload **slot = find_slot(all, part->upload);
+    struct upload **slot = find_slot(uploads, part->upload);
 
     if (!slot) {
         buf_printf(why, "the host is receiving %d other uploads: try again", UPLOADS_MAX);
@@ -144,20 +144,20 @@ void uploads_write(struct uploads *all, const char *data, const struct effect_bl
         drop_upload(slot);
 }
 
-kith_time uploads_expire(struct uploads *all, kith_time now_us)
+kith_time uploads_expire(struct uploads *uploads, kith_time now_us)
 {
     kith_time at_us = KITH_NEVER;
 
-    for (struct upload **slot = all->items; slot < all->items + UPLOADS_MAX; slot++) {
-        if (*slot && now_us >= (*slot)->last_us + UPLOADS_IDLE_US)
+    for (struct upload **slot = uploads->items; slot < uploads->items + UPLOADS_MAX; slot++) {
+        if (*slot && now_us >= (*slot)->last_write_us + UPLOADS_IDLE_US)
             drop_upload(slot);
         if (*slot)
-            at_us = kith_time_min(at_us, (*slot)->last_us + UPLOADS_IDLE_US);
+            at_us = kith_time_min(at_us, (*slot)->last_write_us + UPLOADS_IDLE_US);
     }
     return at_us;
 }
 
-void uploads_deinit(struct uploads *all)
+void uploads_deinit(struct uploads *uploads)
 {
-    (void)uploads_expire(all, KITH_NEVER);
+    (void)uploads_expire(uploads, KITH_NEVER);
 }

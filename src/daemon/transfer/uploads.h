@@ -19,11 +19,11 @@ struct uploads { /* valid when zeroed */
 };
 
 /* `data` is the daemon's directory. On an error *why is set and the upload is dropped. */
-void uploads_write(struct uploads *all, const char *data, const struct effect_blob *part,
+void uploads_write(struct uploads *uploads, const char *data, const struct effect_blob *part,
                    struct buf *why);
 
 /* Drops uploads that have been idle for UPLOADS_IDLE_US. Returns the time for the next call. */
-kith_time uploads_expire(struct uploads *all, kith_time now_us);
-void uploads_deinit(struct uploads *all);
+kith_time uploads_expire(struct uploads *uploads, kith_time now_us);
+void uploads_deinit(struct uploads *uploads);
 
 #endif

@@ -15,7 +15,7 @@ static struct pull_policy refresh_after(const char *duration)
 {
     int64_t ns;
 
-    if (!scalars_duration(duration, &ns) || ns < 0)
+    if (!scalars_parse_duration(duration, &ns) || ns < 0)
         return (struct pull_policy){.kind = PULL_INVALID};
     return (struct pull_policy){PULL_REFRESH, ns / 1000000};
 }
@@ -115,7 +115,7 @@ static void add_plain_options(struct build_planner *b)
         const struct tree *value = tree_get(b->model, key), *item;
 
         if (tree_is_scalar(value) && value->kind == TREE_BOOL) {
-            if (tree_true(b->model, key))
+            if (tree_is_true(b->model, key))
                 add_option(b, key, flag, /* value= */ NULL);
         } else if (tree_is_scalar(value) && *value->text) {
             add_option(b, key, flag, value->text);
@@ -129,8 +129,8 @@ static void add_plain_options(struct build_planner *b)
 }
 
 /* Reports an error and returns false if `text` has a comma, because builders split these values at commas. */
-static bool has_no_comma(struct build_planner *b, const struct tree *node, const char *key,
-                         const char *text)
+static bool check_no_comma(struct build_planner *b, const struct tree *node, const char *key,
+                           const char *text)
 {
     if (strchr(text, ','))
         translation_refuse(b->t, node, key, "a builder cannot be given the comma in %s", text);
@@ -147,7 +147,8 @@ static void add_secret(struct build_planner *b, const struct tree *use)
     const char *value = *name ? interpolate_lookup(&t->project->scope, name) : NULL;
     const char *variable = arena_printf(t->mem, SECRET_VARIABLE "%u", b->build->options_n);
 
-    if (!has_no_comma(b, use, "build.secrets", id) || !has_no_comma(b, use, "build.secrets", file))
+    if (!check_no_comma(b, use, "build.secrets", id) ||
+        !check_no_comma(b, use, "build.secrets", file))
         return;
     if (*file) {
         add_option(b, "secrets", "--secret", arena_printf(t->mem, "id=%s,src=%s", id, file));
@@ -175,10 +176,10 @@ static void add_ssh(struct build_planner *b, const struct tree *node, const char
     if (!tree_is_scalar(node) && node->kind != TREE_NULL)
         compose_error(t->c, node->at, "build.ssh must be a list of ID or ID=PATH, or a mapping");
     if (bytes_starts(bytes_str(path), bytes_str("~/")) && home)
-        path = scalars_path(t->mem, home, path + 2);
+        path = scalars_join_path(t->mem, home, path + 2);
     else if (*path)
-        path = scalars_path(t->mem, t->project->directory, path);
-    if (has_no_comma(b, node, "build.ssh", path))
+        path = scalars_join_path(t->mem, t->project->directory, path);
+    if (check_no_comma(b, node, "build.ssh", path))
         add_option(b, "ssh", "--ssh",
                    arena_printf(t->mem, "%.*s%s%s", id_len, text, *path ? "=" : "", path));
 }
@@ -272,15 +273,15 @@ static void plan_build(struct translation *t, const struct tree *model, const ch
     if (text && *file)
         compose_error(t->c, text->key_at, "dockerfile and dockerfile_inline exclude each other");
     if (image_reference_is_pushed(bytes_str(image)) ||
-        !image_reference_pushed(image_reference_owner_for(t->spec->stack.name, t->spec->name),
-                                bytes_str(image), t->mem)
+        !image_reference_for_push(image_reference_owner_for(t->spec->stack.name, t->spec->name),
+                                  bytes_str(image), t->mem)
              .len)
         compose_error(t->c, model->key_at,
                       "%s: a built image cannot be called %s: write `image: NAME:TAG`",
                       build->service, image);
     if (!text)
         add_option(&b, "dockerfile", "--file",
-                   *context == '/' ? scalars_path(t->mem, context, file) : file);
+                   *context == '/' ? scalars_join_path(t->mem, context, file) : file);
     add_plain_options(&b);
     add_other_options(&b);
     append_build(t, model, build);

@@ -22,8 +22,8 @@ static const char *absolute_path(const struct walk *w, const char *path)
     if (strstr(path, "://") || strncmp(path, "git@", 4) == 0)
         return path;
     if (*path == '~' && home)
-        return scalars_path(w->c->mem, home, path + 1 + strspn(path + 1, "/"));
-    return scalars_path(w->c->mem, w->directory, path);
+        return scalars_join_path(w->c->mem, home, path + 1 + strspn(path + 1, "/"));
+    return scalars_join_path(w->c->mem, w->directory, path);
 }
 
 static bool expect_value(const struct walk *w, const struct compose_key *key,
@@ -67,11 +67,11 @@ static void convert_number(const struct walk *w, const struct compose_key *key, 
     int64_t value = 0;
 
     if (key->type == COMPOSE_INT)
-        expect_value(w, key, node, scalars_int(text, &value), "an integer");
+        expect_value(w, key, node, scalars_parse_int(text, &value), "an integer");
     else if (key->type == COMPOSE_BYTES)
-        expect_value(w, key, node, scalars_bytes(text, &value), "a size such as 512m or 2g");
+        expect_value(w, key, node, scalars_parse_size(text, &value), "a size such as 512m or 2g");
     else if (key->type == COMPOSE_DURATION)
-        expect_value(w, key, node, scalars_duration(text, &value),
+        expect_value(w, key, node, scalars_parse_duration(text, &value),
                      "a duration such as 30s or 1m30s");
     else
         expect_value(w, key, node, read_mode(node, &value), "a file mode such as 0440");
@@ -96,12 +96,12 @@ static void convert_scalar(const struct walk *w, const struct compose_key *key, 
         node->text = absolute_path(w, node->text);
         break;
     case COMPOSE_BOOL:
-        expect_value(w, key, node, scalars_bool(node->text, &flag), "true or false");
+        expect_value(w, key, node, scalars_parse_bool(node->text, &flag), "true or false");
         node->kind = TREE_BOOL;
         node->text = flag ? "true" : "false";
         break;
     case COMPOSE_FLOAT:
-        if (!expect_value(w, key, node, scalars_float(node->text, &real), "a number"))
+        if (!expect_value(w, key, node, scalars_parse_float(node->text, &real), "a number"))
             break;
         node->kind = TREE_FLOAT;
         node->text = scalars_float_text(w->c->mem, real);
@@ -119,7 +119,7 @@ static struct tree *convert_texts(const struct walk *w, const struct compose_key
     struct tree *list = node, *item;
 
     if (tree_is_scalar(node) && key->type == COMPOSE_COMMAND)
-        return scalars_words(w->c, node);
+        return scalars_split_words(w->c, node);
     if (tree_is_scalar(node)) {
         list = tree_new(w->c, TREE_LIST, node->at);
         tree_append(w->c, list, tree_scalar(w->c, TREE_TEXT, node->text, node->at));
@@ -189,7 +189,7 @@ static void report_unknown(const struct walk *w, const struct compose_key *paren
     for (; count < KEYS_MAX && parent->keys[count].name; count++)
         names[count] = parent->keys[count].name;
     names[count++] = "x-kith";
-    const char *near = nearest(bytes_str(item->key), names, count);
+    const char *near = nearest_word(bytes_str(item->key), names, count);
 
     compose_error(w->c, item->key_at, "unknown key \"%s\" in %s%s%s%s", item->key, parent->name,
                   near ? "; did you mean " : "", near ? near : "", near ? "?" : "");
@@ -199,7 +199,7 @@ static void report_unknown(const struct walk *w, const struct compose_key *paren
 static bool is_misspelt_extension(const char *key)
 {
     return strcmp(key, "x-kith") != 0 &&
-           nearest(bytes_str(key + strlen("x-")), (const char *[]){"kith"}, 1);
+           nearest_word(bytes_str(key + strlen("x-")), (const char *[]){"kith"}, 1);
 }
 
 static void convert_object(const struct walk *w, const struct compose_key *key, struct tree *map)
@@ -273,8 +273,8 @@ static struct tree *convert_node(const struct walk *w, const struct compose_key 
     return node;
 }
 
-void canonical_document(struct compose_context *c, struct tree *document, const char *directory,
-                        const struct compose_scope *scope)
+void canonical_convert(struct compose_context *c, struct tree *document, const char *directory,
+                       const struct compose_scope *scope)
 {
     struct walk w = {.c = c, .directory = directory, .scope = scope};
 

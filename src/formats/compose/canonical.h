@@ -9,7 +9,7 @@
 
 /* Relative paths start at `directory`. The scope supplies HOME, and the values of variables that are listed without
  * a value. */
-void canonical_document(struct compose_context *c, struct tree *document, const char *directory,
-                        const struct compose_scope *scope);
+void canonical_convert(struct compose_context *c, struct tree *document, const char *directory,
+                       const struct compose_scope *scope);
 
 #endif

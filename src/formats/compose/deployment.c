@@ -50,7 +50,7 @@ static const struct image_facts *choose_image(struct compose_context *c,
 {
     struct bytes name = services->specs[i].container.image;
     const struct image_facts *pushed = r->pushed && r->pushed[i].digest.len ? &r->pushed[i] : NULL;
-    const struct image_facts *known = find_deployed(r->deployed, name);
+    const struct image_facts *deployed = find_deployed(r->deployed, name);
     struct pull_policy policy = pull_policy_of(model);
     bool has_registry =
         tree_get(model, "image") && policy.kind != PULL_NEVER && !image_reference_is_pushed(name);
@@ -58,15 +58,15 @@ static const struct image_facts *choose_image(struct compose_context *c,
     if (image_reference_is_layout(name)) /* a local OCI layout is always read again */
         return NULL;
     if (has_registry && policy.kind == PULL_REFRESH && !is_built(services, name)) {
-        bool fresh = known && !known->pushed.len && known->resolved_ms <= r->now_ms &&
-                     r->now_ms - known->resolved_ms < policy.max_age_ms;
+        bool fresh = deployed && !deployed->pushed.len && deployed->resolved_ms <= r->now_ms &&
+                     r->now_ms - deployed->resolved_ms < policy.max_age_ms;
 
-        return fresh && !r->pull ? known : NULL;
+        return fresh && !r->pull ? deployed : NULL;
     }
     if (pushed)
         return pushed;
-    if (known && (!r->pull || !has_registry || known->pushed.len))
-        return known;
+    if (deployed && (!r->pull || !has_registry || deployed->pushed.len))
+        return deployed;
     if (!has_registry)
         compose_error(c, model->key_at, "%s: the cluster has no image " BYTES_FMT ", and %s",
                       model->key, BYTES_ARG(name),
@@ -124,9 +124,9 @@ bool compose_resolve(struct translated *services, struct compose_context *c,
     return compose_translate(services, c, project, options);
 }
 
-bool compose_deployment(struct get_plan *ret, struct compose_context *c,
-                        const struct compose_project *project, const struct translated *services,
-                        const struct translate_options *options)
+bool compose_build_request(struct get_plan *ret, struct compose_context *c,
+                           const struct compose_project *project, const struct translated *services,
+                           const struct translate_options *options)
 {
     struct bytes *inactive = arena_array(c->mem, project->inactive->count, sizeof(*inactive));
     struct buf encoded = {0};

@@ -6,7 +6,7 @@
  *     compose_translate() without images     finds the errors that need no registry
  *     compose_image_names()                  for the caller to look up among the pushed images
  *     compose_resolve()                      resolves the images, and translates again
- *     compose_deployment()
+ *     compose_build_request()
  */
 #include "formats/compose/translate.h"
 
@@ -40,8 +40,8 @@ bool compose_resolve(struct translated *services, struct compose_context *c,
 
 /* Builds the request, which borrows from the arguments. The caller adds the origin, `adopt` and `remove_orphans`.
  * Returns false, with an error in c->errors, if the project is too large for one request. */
-bool compose_deployment(struct get_plan *ret, struct compose_context *c,
-                        const struct compose_project *project, const struct translated *services,
-                        const struct translate_options *options);
+bool compose_build_request(struct get_plan *ret, struct compose_context *c,
+                           const struct compose_project *project, const struct translated *services,
+                           const struct translate_options *options);
 
 #endif

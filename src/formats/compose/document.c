@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define INDEX_FROM         16u /* smaller maps are searched linearly */
+#define INDEX_MIN_CAPACITY 16u /* smaller maps are searched linearly */
 #define WARNINGS_MAX_BYTES (64u << 10)
 
 /* ---- errors and warnings ---- */
@@ -26,7 +26,7 @@ static void append_diagnostic(struct buf *out, struct compose_at at, bool quote,
     if (at.source) {
         one.file = at.source->path;
         one.text = quote ? at.source->text : (struct bytes){0};
-        one.list[0] = (struct spec_error){.at = at.at, .what = buf_cstr(message)};
+        one.list[0] = (struct spec_error){.at = at.at, .message = buf_cstr(message)};
         spec_errors_print(&one, out);
     } else {
         buf_printf(out, "%s\n", buf_cstr(message));
@@ -137,7 +137,7 @@ void tree_append(struct compose_context *c, struct tree *list, struct tree *item
         for (uint32_t i = 0; i < list->count; i++)
             items[i] = list->items[i];
         list->items = items;
-        if (list->kind == TREE_MAP && list->capacity >= INDEX_FROM)
+        if (list->kind == TREE_MAP && list->capacity >= INDEX_MIN_CAPACITY)
             list->index = arena_array(c->mem, (size_t)list->capacity * 2, sizeof(*list->index));
         rebuild_index(list);
     }
@@ -182,8 +182,8 @@ void tree_put(struct compose_context *c, struct tree *map, const char *key, enum
     tree_set(c, map, key, tree_scalar(c, kind, text, map->at));
 }
 
-void tree_default(struct compose_context *c, struct tree *map, const char *key, enum tree_kind kind,
-                  const char *text)
+void tree_put_default(struct compose_context *c, struct tree *map, const char *key,
+                      enum tree_kind kind, const char *text)
 {
     if (!tree_is_scalar(tree_get(map, key)))
         tree_put(c, map, key, kind, text);
@@ -215,14 +215,14 @@ struct tree *tree_copy(struct compose_context *c, const struct tree *node)
     return copy;
 }
 
-void tree_sweep(struct tree *node)
+void tree_remove_resets(struct tree *node)
 {
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < node->count; i++) {
         if (node->items[i]->tag == TREE_RESET)
             continue;
-        tree_sweep(node->items[i]);
+        tree_remove_resets(node->items[i]);
         node->items[kept++] = node->items[i];
     }
     if (kept == node->count)
@@ -286,7 +286,7 @@ bool tree_is(const struct tree *map, const char *path, const char *text)
     return strcmp(tree_text(map, path), text) == 0;
 }
 
-bool tree_true(const struct tree *map, const char *path)
+bool tree_is_true(const struct tree *map, const char *path)
 {
     return tree_is(map, path, "true");
 }

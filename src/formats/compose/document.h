@@ -80,13 +80,13 @@ struct tree *tree_set(struct compose_context *c, struct tree *map, const char *k
 void tree_put(struct compose_context *c, struct tree *map, const char *key, enum tree_kind kind,
               const char *text);
 /* Like tree_put(), but keeps an existing scalar. */
-void tree_default(struct compose_context *c, struct tree *map, const char *key, enum tree_kind kind,
-                  const char *text);
+void tree_put_default(struct compose_context *c, struct tree *map, const char *key,
+                      enum tree_kind kind, const char *text);
 /* The list or map under `key`, created if it is absent or null. */
 struct tree *tree_ensure(struct compose_context *c, struct tree *map, const char *key,
                          enum tree_kind kind);
 /* Removes all items that have the tag TREE_RESET, at any depth. */
-void tree_sweep(struct tree *node);
+void tree_remove_resets(struct tree *node);
 /* Returns the removed value, or NULL. */
 struct tree *tree_remove(struct tree *map, const char *key);
 
@@ -97,7 +97,7 @@ uint32_t tree_position(const struct tree *map, const char *key);
 struct tree *tree_find(const struct tree *map, const char *path);
 /* These return the scalar at a path. If it is absent, they return "", false and `otherwise` respectively. */
 const char *tree_text(const struct tree *map, const char *path);
-bool tree_true(const struct tree *map, const char *path);
+bool tree_is_true(const struct tree *map, const char *path);
 int64_t tree_int(const struct tree *map, const char *path, int64_t otherwise);
 /* Whether the scalar at the path equals `text`. */
 bool tree_is(const struct tree *map, const char *path, const char *text);

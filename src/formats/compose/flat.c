@@ -14,7 +14,7 @@
 
 /* The keys that are imported, or that make no difference, each between spaces. A final dot means that the keys below it
  * are listed separately. */
-static const char imported[] =
+static const char imported_keys[] =
     " image build command entrypoint environment ports expose depends_on links restart labels "
     "label_file user working_dir stop_signal stop_grace_period scale mem_limit mem_reservation cpus "
     "cpu_quota cpu_period pids_limit extra_hosts privileged container_name init profiles "
@@ -25,7 +25,7 @@ static const char imported[] =
     "deploy.resources.reservations. deploy.resources.reservations.cpus "
     "deploy.resources.reservations.memory ";
 
-void flat_note(struct flattening *f, const struct tree *service, const char *format, ...)
+void flat_add_note(struct flattening *f, const struct tree *service, const char *format, ...)
 {
     struct buf line = {0};
     va_list args;
@@ -53,9 +53,9 @@ static void find_omitted_keys(struct compose_context *c, const struct tree *node
 
         if (node->kind == TREE_LIST)
             find_omitted_keys(c, item, prefix, found);
-        else if (strstr(imported, arena_printf(c->mem, " %s. ", path)))
+        else if (strstr(imported_keys, arena_printf(c->mem, " %s. ", path)))
             find_omitted_keys(c, item, arena_printf(c->mem, "%s.", path), found);
-        else if (!strstr(imported, arena_printf(c->mem, " %s ", path)) && !default_network &&
+        else if (!strstr(imported_keys, arena_printf(c->mem, " %s ", path)) && !default_network &&
                  (!compose_key_is_extension(item->key) || strcmp(item->key, "x-kith") == 0))
             tree_put(c, found, path, TREE_NULL, "");
     }
@@ -70,7 +70,7 @@ static void note_omitted_keys(struct flattening *f, const struct tree *service)
     TREE_EACH (item, found)
         buf_printf(&names, "%s%s", names.len ? ", " : "", item->key);
     if (names.len)
-        flat_note(f, service, "omitted: %s", buf_cstr(&names));
+        flat_add_note(f, service, "omitted: %s", buf_cstr(&names));
     buf_deinit(&names);
 }
 
@@ -80,7 +80,7 @@ static void append_words(struct arena *mem, const struct tree *list, uint32_t fr
                          struct bytes *argv, uint32_t *n)
 {
     for (uint32_t i = from; i < tree_count(list); i++)
-        argv[(*n)++] = compose_literal(mem, bytes_str(list->items[i]->text));
+        argv[(*n)++] = compose_escape(mem, bytes_str(list->items[i]->text));
 }
 
 static void read_program(struct arena *mem, const struct tree *service, struct service_spec *spec)
@@ -111,7 +111,7 @@ static void read_env_and_labels(const struct flattening *f, const struct tree *s
     TREE_EACH (item, variables) {
         if (item->kind != TREE_NULL)
             env[spec->env_n++] = (struct pair){bytes_str(item->key),
-                                               compose_literal(f->c->mem, bytes_str(item->text))};
+                                               compose_escape(f->c->mem, bytes_str(item->text))};
     }
     TREE_EACH (item, labels) {
         if (strcmp(item->key, IMPORTED_FROM) != 0)
@@ -129,7 +129,7 @@ static void read_healthcheck(struct arena *mem, const struct tree *health, struc
     int64_t retries = tree_int(health, "retries", 0);
 
     if (tree_count(test) < 2 || strcmp(test->items[0]->text, "NONE") == 0 ||
-        tree_true(health, "disable"))
+        tree_is_true(health, "disable"))
         return;
     if (strcmp(test->items[0]->text, "CMD-SHELL") == 0) {
         argv[check->argv_n++] = bytes_str("/bin/sh");
@@ -158,10 +158,10 @@ static void read_restart_and_stop(struct flattening *f, const struct tree *servi
         spec->on_exit = ON_EXIT_ON_FAILURE;
         spec->restart.max = restart[10] ? (uint16_t)strtoul(restart + 11, NULL, 10) : 0;
     }
-    if (signal && !signals_number(bytes_str(signal->text)))
+    if (signal && !signals_parse(bytes_str(signal->text)))
         compose_error(f->c, signal->at, "stop_signal: there is no signal %s", signal->text);
     else if (signal)
-        spec->stop.signal = signals_number(bytes_str(signal->text));
+        spec->stop.signal = signals_parse(bytes_str(signal->text));
     spec->stop.grace_ms = translation_ms(service, "stop_grace_period", spec->stop.grace_ms);
 }
 
@@ -174,14 +174,15 @@ static void note_named_volume(struct flattening *f, const struct tree *service,
     const struct tree *other = name_index_add(&f->first_users, bytes_str(name), service, f->c->mem);
 
     if (other && other != service)
-        flat_note(f, service, "the volume %s is not shared with %s: each has its own directory",
-                  name, other->key);
+        flat_add_note(f, service, "the volume %s is not shared with %s: each has its own directory",
+                      name, other->key);
     if (spec->count > 1 || spec->every_host)
-        flat_note(f, service,
-                  "the volume %s is not shared by the replicas: each has its own directory", name);
-    if (tree_true(declared, "external") || tree_get(declared, "driver_opts"))
-        flat_note(f, service, "the volume %s starts empty: external and driver_opts are omitted",
-                  name);
+        flat_add_note(f, service,
+                      "the volume %s is not shared by the replicas: each has its own directory",
+                      name);
+    if (tree_is_true(declared, "external") || tree_get(declared, "driver_opts"))
+        flat_add_note(f, service,
+                      "the volume %s starts empty: external and driver_opts are omitted", name);
 }
 
 static void read_volumes(struct flattening *f, const struct tree *service,
@@ -193,10 +194,10 @@ static void read_volumes(struct flattening *f, const struct tree *service,
     spec->container.volumes = volumes;
     TREE_EACH (item, all) {
         const char *source = tree_text(item, "source");
-        bool bind = tree_is(item, "type", "bind"), read_only = tree_true(item, "read_only");
+        bool bind = tree_is(item, "type", "bind"), read_only = tree_is_true(item, "read_only");
 
         if (!bind && !tree_is(item, "type", "volume")) {
-            flat_note(f, service, "omitted: the mount at %s", tree_text(item, "target"));
+            flat_add_note(f, service, "omitted: the mount at %s", tree_text(item, "target"));
             continue;
         }
         volumes[spec->container.volumes_n++] = (struct volume_spec){
@@ -204,21 +205,21 @@ static void read_volumes(struct flattening *f, const struct tree *service,
         if (!bind || !read_only) /* on another host the mount would start empty */
             spec->data = DATA_KIND_STATE;
         if (bind && strstr(source, "/docker.sock"))
-            flat_note(f, service,
-                      "it mounts Docker's socket, and cannot work without a Docker engine");
+            flat_add_note(f, service,
+                          "it mounts Docker's socket, and cannot work without a Docker engine");
         else if (bind)
-            flat_note(f, service, "%s must exist on every host that runs it", source);
+            flat_add_note(f, service, "%s must exist on every host that runs it", source);
         else if (*source)
             note_named_volume(f, service, spec, source);
     }
 }
 
-static void note_image(struct flattening *f, const struct tree *service,
-                       const struct service_spec *spec, const struct image_facts *image)
+static void note_image_omissions(struct flattening *f, const struct tree *service,
+                                 const struct service_spec *spec, const struct image_facts *image)
 {
     if (!image) {
-        flat_note(f, service,
-                  "its image could not be read, so its ports and volumes are not known");
+        flat_add_note(f, service,
+                      "its image could not be read, so its ports and volumes are not known");
         return;
     }
     for (uint32_t i = 0; i < image->volumes_n; i++) {
@@ -227,16 +228,16 @@ static void note_image(struct flattening *f, const struct tree *service,
         for (uint32_t k = 0; k < spec->container.volumes_n; k++)
             mounted |= bytes_equal(spec->container.volumes[k].at, image->volumes[i]);
         if (!mounted)
-            flat_note(f, service,
-                      "its image keeps data in " BYTES_FMT
-                      ", which has no volume: the data is lost at each restart",
-                      BYTES_ARG(image->volumes[i]));
+            flat_add_note(f, service,
+                          "its image keeps data in " BYTES_FMT
+                          ", which has no volume: the data is lost at each restart",
+                          BYTES_ARG(image->volumes[i]));
     }
     if (image->test_n > 1 && !tree_get(service, "healthcheck"))
-        flat_note(f, service, "omitted: the health check of its image");
+        flat_add_note(f, service, "omitted: the health check of its image");
     if (image->stop_signal.len && !tree_get(service, "stop_signal"))
-        flat_note(f, service, "omitted: the stop signal " BYTES_FMT " of its image",
-                  BYTES_ARG(image->stop_signal));
+        flat_add_note(f, service, "omitted: the stop signal " BYTES_FMT " of its image",
+                      BYTES_ARG(image->stop_signal));
 }
 
 /* ---- services ---- */
@@ -277,8 +278,8 @@ static void read_service(struct flattening *f, uint32_t i)
                       "services.%s: it has no image: build one, and add `image: NAME`",
                       service->key);
     else if (tree_get(service, "build"))
-        flat_note(f, service, "build: omitted; image is used");
-    if (tree_true(service, "privileged"))
+        flat_add_note(f, service, "build: omitted; image is used");
+    if (tree_is_true(service, "privileged"))
         compose_error(f->c, tree_get(service, "privileged")->key_at,
                       "privileged: a container cannot be imported with it: use `kith deploy`");
     read_program(f->c->mem, service, spec);
@@ -303,7 +304,7 @@ bool compose_flatten(struct flat_services *ret, struct compose_context *c,
     struct wire_error err;
 
     TREE_EACH (service, project->inactive)
-        flat_note(&f, service, "omitted: it has profiles, and none of them is active");
+        flat_add_note(&f, service, "omitted: it has profiles, and none of them is active");
     TREE_EACH (service, services)
         read_service(&f, service_i);
     TREE_EACH (service, services) {
@@ -315,7 +316,7 @@ bool compose_flatten(struct flat_services *ret, struct compose_context *c,
                 image = &images[i];
         }
         flat_infer_relations(&f, service_i, image);
-        note_image(&f, service, &f.specs[service_i], image);
+        note_image_omissions(&f, service, &f.specs[service_i], image);
         if (wire_check(&service_spec_struct, &f.specs[service_i], &err))
             compose_error(c, service->key_at,
                           "services.%s: too large for a service file (%s %s): use `kith deploy`",

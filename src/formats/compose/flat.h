@@ -34,7 +34,7 @@ struct flattening {
     struct flat_index *index;      /* made by flat_infer_relations() */
 };
 
-void flat_note(struct flattening *f, const struct tree *service, const char *format, ...)
+void flat_add_note(struct flattening *f, const struct tree *service, const char *format, ...)
     __attribute__((format(printf, 3, 4), nonnull(3)));
 /* Infers the `needs`, `wants`, host names and ports of service number i. Call it after all services have been read. */
 void flat_infer_relations(struct flattening *f, uint32_t i, const struct image_facts *image);

@@ -28,7 +28,7 @@ static const char *find_word(const char *text, const char *from, const char *wor
 }
 
 /* Returns 5432 for ":5432/shop". Returns 0 if the text is not a port, such as the password in user:1234@host. */
-static uint16_t port_at(const char *text)
+static uint16_t parse_port_suffix(const char *text)
 {
     char *end;
 
@@ -63,7 +63,7 @@ static void search_texts(struct mentions *m, const struct tree *texts, const cha
         const char *text = item->text;
 
         for (const char *at = find_word(text, text, name); at; at = find_word(text, at + 1, name)) {
-            uint16_t port = port_at(at + strlen(name));
+            uint16_t port = parse_port_suffix(at + strlen(name));
 
             m->any = true;
             m->as_host |= port || texts->kind == TREE_LIST || strcasestr(item->key, "host") ||
@@ -84,32 +84,32 @@ static void search_service(struct mentions *m, const struct tree *service, const
 /* ---- which services may mention each other ---- */
 
 /* A list of service indexes, in ascending order. */
-struct numbers {
-    struct number *first, *last;
+struct service_list {
+    struct service_ref *first, *last;
     uint32_t count;
 };
 
-struct number {
-    struct number *next;
+struct service_ref {
+    struct service_ref *next;
     uint32_t value;
 };
 
 /* An inverted index, which avoids comparing all pairs of services: a name is searched for only in the services that
  * contain its first word. */
 struct flat_index {
-    struct name_index words;    /* word -> struct service_list: the services that contain it */
-    struct numbers *candidates; /* for each service, the services that it may mention */
+    struct name_index words;         /* word -> struct service_list: the services that contain it */
+    struct service_list *candidates; /* for each service, the services that it may mention */
 };
 
-static void add_number(struct numbers *list, uint32_t value, struct arena *mem)
+static void append_service(struct service_list *list, uint32_t value, struct arena *mem)
 {
     if (list->last && list->last->value == value)
         return;
-    struct number *number = arena_alloc(mem, sizeof(*number));
+    struct service_ref *ref = arena_alloc(mem, sizeof(*ref));
 
-    number->value = value;
-    *(list->last ? &list->last->next : &list->first) = number;
-    list->last = number;
+    ref->value = value;
+    *(list->last ? &list->last->next : &list->first) = ref;
+    list->last = ref;
     list->count++;
 }
 
@@ -129,19 +129,20 @@ static void index_words(struct flat_index *index, const char *text, uint32_t ser
 {
     for (struct bytes word; (word = first_word(text)).len > 0;
          text = (const char *)word.data + word.len) {
-        struct numbers *list = (struct numbers *)(uintptr_t)name_index_find(&index->words, word);
+        struct service_list *list =
+            (struct service_list *)(uintptr_t)name_index_find(&index->words, word);
 
         if (!list) {
             list = arena_alloc(mem, sizeof(*list));
             (void)name_index_add(&index->words, word, list, mem);
         }
-        add_number(list, service, mem);
+        append_service(list, service, mem);
     }
 }
 
-static const struct number *find_candidates(const struct flat_index *index, const char *name)
+static const struct service_ref *find_candidates(const struct flat_index *index, const char *name)
 {
-    const struct numbers *list = name_index_find(&index->words, first_word(name));
+    const struct service_list *list = name_index_find(&index->words, first_word(name));
 
     return list ? list->first : NULL;
 }
@@ -165,8 +166,8 @@ static struct flat_index *index_services(const struct tree *services, struct are
         const char *names[] = {service->key, tree_text(service, "container_name")};
 
         for (size_t k = 0; k < sizeof(names) / sizeof(*names); k++) {
-            for (const struct number *n = find_candidates(index, names[k]); n; n = n->next)
-                add_number(&index->candidates[n->value], service_i, mem);
+            for (const struct service_ref *n = find_candidates(index, names[k]); n; n = n->next)
+                append_service(&index->candidates[n->value], service_i, mem);
         }
     }
     return index;
@@ -185,8 +186,8 @@ static void add_port(struct flattening *f, struct service_spec *spec, struct por
         if ((ports[i].inside ? ports[i].inside : ports[i].port) != inside)
             continue;
         if (port.inside && port.port != ports[i].port)
-            flat_note(f, f->services->items[spec - f->specs], "omitted: a second host port for %u",
-                      inside);
+            flat_add_note(f, f->services->items[spec - f->specs],
+                          "omitted: a second host port for %u", inside);
         return;
     }
     for (size_t i = 0; i < sizeof(web) / sizeof(*web) && !spec->ports_n; i++)
@@ -195,8 +196,8 @@ static void add_port(struct flattening *f, struct service_spec *spec, struct por
     if (spec->ports_n < SERVICE_SPEC_PORTS_MAX_ITEMS)
         ports[spec->ports_n++] = port;
     else
-        flat_note(f, f->services->items[spec - f->specs], "omitted: ports after the first %d",
-                  SERVICE_SPEC_PORTS_MAX_ITEMS);
+        flat_add_note(f, f->services->items[spec - f->specs], "omitted: ports after the first %d",
+                      SERVICE_SPEC_PORTS_MAX_ITEMS);
 }
 
 /* The published port becomes the host port, unless other services connect to the container's port. */
@@ -209,21 +210,21 @@ static struct port_spec map_published_port(struct flattening *f, const struct tr
     uint32_t first = 0, last = 0;
 
     if (*published &&
-        (!short_syntax_port_range(published, &first, &last) || first != last || !first))
+        (!short_syntax_parse_ports(published, &first, &last) || first != last || !first))
         first = inside;
     struct port_spec port = {.port = (uint16_t)first, .inside = first == inside ? 0 : inside};
 
     if (port.inside && has_port(mentioned, inside)) {
-        flat_note(
+        flat_add_note(
             f, service,
             "it listens on port %u of its host, not on %s, because other services use that port",
             inside, *published ? published : "a free one");
         port = (struct port_spec){.port = inside};
     }
     if (*address && strcmp(address, "0.0.0.0") != 0)
-        flat_note(f, service, "port %u listens on all addresses of its host, not only on %s",
-                  port.port ? port.port : inside,
-                  ipaddr_is_localhost(bytes_str(address)) ? "the loopback" : address);
+        flat_add_note(f, service, "port %u listens on all addresses of its host, not only on %s",
+                      port.port ? port.port : inside,
+                      ipaddr_is_localhost(bytes_str(address)) ? "the loopback" : address);
     return port;
 }
 
@@ -232,8 +233,8 @@ static void add_exposed(struct flattening *f, struct service_spec *spec, struct 
 {
     uint32_t first, last;
 
-    if (!short_syntax_port_range(arena_str(f->c->mem, bytes_of(text, strcspn(text, "/"))), &first,
-                                 &last))
+    if (!short_syntax_parse_ports(arena_str(f->c->mem, bytes_of(text, strcspn(text, "/"))), &first,
+                                  &last))
         return;
     for (uint32_t port = first;
          port && port <= last && port <= first + SERVICE_SPEC_PORTS_MAX_ITEMS; port++)
@@ -248,7 +249,7 @@ static void find_ports(struct flattening *f, const struct tree *service, struct 
     const struct tree *item;
 
     spec->ports = ports;
-    for (const struct number *n = find_candidates(f->index, service->key); n; n = n->next) {
+    for (const struct service_ref *n = find_candidates(f->index, service->key); n; n = n->next) {
         if (f->services->items[n->value] != service)
             search_service(&mentioned, f->services->items[n->value], service->key);
     }
@@ -297,7 +298,7 @@ static void find_relations(struct flattening *f, const struct tree *service,
     struct arena *mem = f->c->mem;
     const struct tree *extra = tree_get(service, "extra_hosts"),
                       *links = tree_get(service, "links"), *item, *link;
-    const struct numbers *others = &f->index->candidates[spec - f->specs];
+    const struct service_list *others = &f->index->candidates[spec - f->specs];
     struct bytes *needs = arena_array(mem, others->count, sizeof(*needs));
     struct bytes *wants = arena_array(mem, others->count, sizeof(*wants));
     struct pair *hosts =
@@ -309,7 +310,7 @@ static void find_relations(struct flattening *f, const struct tree *service,
         add_host(spec, hosts, arena_str(mem, bytes_of(item->text, strcspn(item->text, "="))),
                  strcmp(address, "host-gateway") == 0 ? "${addr}" : address);
     }
-    for (const struct number *n = others->first; n; n = n->next) {
+    for (const struct service_ref *n = others->first; n; n = n->next) {
         item = f->services->items[n->value];
         struct bytes name = f->specs[n->value].name;
         bool needed = tree_get(tree_get(service, "depends_on"), item->key) != NULL;

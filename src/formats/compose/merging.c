@@ -30,7 +30,7 @@ static void merge_value(struct compose_context *c, const struct compose_key *key
         return;
     }
     if (key && key->type == COMPOSE_OBJECT) {
-        merging_object(c, key, base, over);
+        merging_merge_object(c, key, base, over);
         return;
     }
     TREE_EACH (item, over) {
@@ -41,14 +41,14 @@ static void merge_value(struct compose_context *c, const struct compose_key *key
         else if (key && key->type == COMPOSE_ENVIRONMENT)
             tree_set(c, base, item->key, item);
         else if (key && key->type == COMPOSE_NAMED && !should_replace(NULL, member, item))
-            merging_object(c, key, member, item);
+            merging_merge_object(c, key, member, item);
         else
             merge_value(c, NULL, base, item);
     }
 }
 
-void merging_object(struct compose_context *c, const struct compose_key *key, struct tree *base,
-                    const struct tree *over)
+void merging_merge_object(struct compose_context *c, const struct compose_key *key,
+                          struct tree *base, const struct tree *over)
 {
     struct tree *item;
 
@@ -68,7 +68,7 @@ static const char *identity_of(struct arena *mem, const struct compose_key *key,
                             tree_text(item, "published"), tree_text(item, "target"),
                             tree_get(item, "protocol") ? tree_text(item, "protocol") : "tcp");
     if (*tree_text(item, "target") == '/') /* "/media/" is "/media" */
-        return scalars_path(mem, tree_text(item, "target"), ".");
+        return scalars_join_path(mem, tree_text(item, "target"), ".");
     if (compose_key_find(key, "target"))
         return tree_text(item, tree_get(item, "target") ? "target" : "source");
     return compose_key_find(key, "path") ? tree_text(item, "path") : NULL;

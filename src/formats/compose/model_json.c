@@ -19,7 +19,7 @@ static json_t *escaped_string(const char *text, struct arena *mem)
     json_t *string = json_stringn(buf_cstr(&out), out.len);
 
     if (!string) /* a path or a variable of the process that is not UTF-8 */
-        string = json_string(arena_str(mem, wire_text_make(mem, buf_bytes(&out), out.len)));
+        string = json_string(arena_str(mem, wire_text_sanitize(mem, buf_bytes(&out), out.len)));
     buf_deinit(&out);
     return string;
 }

@@ -138,7 +138,7 @@ static void complete_dependencies(struct compose_context *c, struct tree *servic
     }
     TREE_EACH (item, tree_get(service, "depends_on")) {
         if (item->kind == TREE_MAP)
-            tree_default(c, item, "required", TREE_BOOL, "true");
+            tree_put_default(c, item, "required", TREE_BOOL, "true");
         else
             compose_error(c, item->key_at, "depends_on: condition is missing");
     }
@@ -154,14 +154,14 @@ static void complete_build(struct compose_context *c, const struct compose_proje
 {
     struct tree *item;
 
-    tree_default(c, build, "context", TREE_TEXT, p->directory);
+    tree_put_default(c, build, "context", TREE_TEXT, p->directory);
     if (!tree_get(build, "dockerfile_inline"))
-        tree_default(c, build, "dockerfile", TREE_TEXT, "Dockerfile");
+        tree_put_default(c, build, "dockerfile", TREE_TEXT, "Dockerfile");
     TREE_EACH (item, tree_get(build, "args")) {
         if (item->kind == TREE_NULL)
             item->tag = TREE_RESET;
     }
-    tree_sweep(build);
+    tree_remove_resets(build);
 }
 
 static void complete_lists(struct compose_context *c, struct tree *service)
@@ -169,25 +169,25 @@ static void complete_lists(struct compose_context *c, struct tree *service)
     struct tree *hosts = tree_get(service, "extra_hosts"), *item;
 
     TREE_EACH (item, tree_get(service, "ports")) {
-        tree_default(c, item, "mode", TREE_TEXT, "ingress");
-        tree_default(c, item, "protocol", TREE_TEXT, "tcp");
+        tree_put_default(c, item, "mode", TREE_TEXT, "ingress");
+        tree_put_default(c, item, "protocol", TREE_TEXT, "tcp");
     }
     TREE_EACH (item, tree_get(service, "secrets"))
-        tree_default(c, item, "target", TREE_TEXT,
-                     arena_printf(c->mem, "/run/secrets/%s", tree_text(item, "source")));
+        tree_put_default(c, item, "target", TREE_TEXT,
+                         arena_printf(c->mem, "/run/secrets/%s", tree_text(item, "source")));
     TREE_EACH (item, tree_get(service, "volumes")) {
         struct tree *target = tree_get(item, "target");
 
         if (*target->text == '/')
-            target->text = scalars_path(c->mem, target->text, ".");
-        if (tree_true(item, "bind.create_host_path"))
+            target->text = scalars_join_path(c->mem, target->text, ".");
+        if (tree_is_true(item, "bind.create_host_path"))
             tree_remove(tree_get(item, "bind"), "create_host_path");
         if (tree_is(item, "type", "bind") && !tree_get(item, "source"))
             compose_error(c, item->at, "volumes: a bind mount needs a source");
     }
     TREE_EACH (item, tree_find(service, "deploy.resources.reservations.devices")) {
         if (!tree_get(item, "device_ids"))
-            tree_default(c, item, "count", TREE_INT, "-1");
+            tree_put_default(c, item, "count", TREE_INT, "-1");
     }
     if (hosts)
         qsort(hosts->items, hosts->count, sizeof(struct tree *), compare_texts);
@@ -289,13 +289,13 @@ static void use_resource(struct compose_context *c, const struct compose_project
         return;
     if (!declared || declared->kind != TREE_MAP)
         declared = tree_new(c, TREE_MAP, declared ? declared->key_at : at);
-    tree_default(c, declared, "name", TREE_TEXT,
-                 tree_true(declared, "external") ? name
-                                                 : arena_printf(c->mem, "%s_%s", p->name, name));
+    tree_put_default(
+        c, declared, "name", TREE_TEXT,
+        tree_is_true(declared, "external") ? name : arena_printf(c->mem, "%s_%s", p->name, name));
     if (network)
         tree_ensure(c, declared, "ipam", TREE_MAP);
     else if (strcmp(kind, "volumes") != 0 &&
-             tree_true(declared, "external") + !!tree_get(declared, "file") +
+             tree_is_true(declared, "external") + !!tree_get(declared, "file") +
                      !!tree_get(declared, "environment") + !!tree_get(declared, "content") !=
                  1)
         compose_error(c, declared->key_at, "%s.%s needs exactly one source, such as `file`", kind,
@@ -341,7 +341,7 @@ static void check_dependencies(struct compose_context *c, const struct compose_p
         const struct tree *seen = tree_get(state, item->key);
         bool inactive = tree_get(p->inactive, item->key) != NULL;
 
-        if (!other && (!inactive || tree_true(item, "required")))
+        if (!other && (!inactive || tree_is_true(item, "required")))
             compose_error(c, item->key_at, "depends_on: there is no service %s%s", item->key,
                           inactive ? " in the active profiles: use --profile" : "");
         else if (seen && strcmp(seen->text, "false") == 0)
@@ -358,7 +358,7 @@ void normalize_project(struct compose_context *c, struct compose_project *projec
 {
     struct tree *model = project->model, *state = tree_new(c, TREE_MAP, model->at), *service;
 
-    tree_sweep(model);
+    tree_remove_resets(model);
     prune_object(c, &compose_file_key, model);
     tree_remove(model, "version");
     tree_put(c, model, "name", TREE_TEXT, project->name);

@@ -10,7 +10,7 @@ static char *read_text(const struct compose_files *files, const char *directory,
 {
     struct buf text = {0};
 
-    (void)files->read(files->arg, scalars_path(mem, directory, name), &text);
+    (void)files->read(files->arg, scalars_join_path(mem, directory, name), &text);
     char *copy = arena_str(mem, buf_bytes(&text));
 
     buf_deinit(&text);
@@ -28,9 +28,9 @@ static char *read_config(const struct compose_files *files, const char *root, st
 {
     char *link = first_line(read_text(files, root, ".git", mem));
     const char *git =
-        scalars_path(mem, root, strncmp(link, "gitdir: ", 8) == 0 ? link + 8 : ".git");
+        scalars_join_path(mem, root, strncmp(link, "gitdir: ", 8) == 0 ? link + 8 : ".git");
 
-    git = scalars_path(mem, git, first_line(read_text(files, git, "commondir", mem)));
+    git = scalars_join_path(mem, git, first_line(read_text(files, git, "commondir", mem)));
     return read_text(files, git, "config", mem);
 }
 
@@ -72,7 +72,7 @@ const char *compose_origin(const struct compose_project *project, struct arena *
     const char *root = project->directory;
 
     while (strcmp(root, "/") != 0 &&
-           files->type(files->arg, scalars_path(mem, root, ".git")) == COMPOSE_ABSENT)
+           files->type(files->arg, scalars_join_path(mem, root, ".git")) == COMPOSE_ABSENT)
         root = scalars_directory_of(mem, root);
     const char *remote = find_origin_url(read_config(files, root, mem));
     const char *path = project->directory + strlen(root);

@@ -20,7 +20,7 @@ struct parser {
     bool failed;
 };
 
-static struct compose_at mark_position(const struct parser *p, yaml_mark_t mark)
+static struct compose_at position_of_mark(const struct parser *p, yaml_mark_t mark)
 {
     return (struct compose_at){p->source, {(uint32_t)mark.line + 1, (uint32_t)mark.column + 1}};
 }
@@ -28,7 +28,7 @@ static struct compose_at mark_position(const struct parser *p, yaml_mark_t mark)
 static void report_syntax(struct parser *p)
 {
     const char *problem = p->yaml.problem ? p->yaml.problem : "invalid YAML";
-    struct compose_at at = mark_position(p, p->yaml.problem_mark);
+    struct compose_at at = position_of_mark(p, p->yaml.problem_mark);
 
     if (p->yaml.error != YAML_READER_ERROR) {
         compose_error(p->c, at, "invalid YAML: %s%s%s", problem, p->yaml.context ? " " : "",
@@ -82,10 +82,11 @@ static void resolve_plain(struct arena *mem, struct tree *node)
     } else if (is_one_of(text, "false", "False", "FALSE")) {
         node->kind = TREE_BOOL;
         node->text = "false";
-    } else if (scalars_int(text, &integer)) {
+    } else if (scalars_parse_int(text, &integer)) {
         node->kind = TREE_INT;
         node->text = arena_printf(mem, "%lld", (long long)integer);
-    } else if (strlen(text) < 20 && scalars_float(text, &real)) { /* longer ones lose digits */
+    } else if (strlen(text) < 20 &&
+               scalars_parse_float(text, &real)) { /* longer ones lose digits */
         node->kind = TREE_FLOAT;
         node->text = scalars_float_text(mem, real);
     }
@@ -216,7 +217,7 @@ static bool opens_bracket(const yaml_event_t *e)
 
 static struct tree *read_node(struct parser *p, uint32_t depth)
 {
-    struct compose_at at = mark_position(p, p->event.start_mark);
+    struct compose_at at = position_of_mark(p, p->event.start_mark);
     const char *name, *tag_name;
     enum tree_tag tag = TREE_MERGE;
     struct tree *anchor = NULL;
@@ -254,9 +255,9 @@ static struct tree *read_node(struct parser *p, uint32_t depth)
 
 struct tree *compose_parse(struct compose_context *c, const struct compose_source *source)
 {
-    struct compose_at whole = {.source = source};
-    struct parser p = {.c = c, .source = source, .anchors = tree_new(c, TREE_MAP, whole)};
-    struct tree *documents = tree_new(c, TREE_LIST, whole);
+    struct compose_at file_at = {.source = source};
+    struct parser p = {.c = c, .source = source, .anchors = tree_new(c, TREE_MAP, file_at)};
+    struct tree *documents = tree_new(c, TREE_LIST, file_at);
 
     if (!yaml_parser_initialize(&p.yaml))
         abort(); /* out of memory, as in lib/base/mem.h */

@@ -12,7 +12,7 @@
 #include <errno.h>
 #include <string.h>
 
-static const struct compose_at nowhere;
+static const struct compose_at no_position;
 
 struct loader {
     struct compose_context *c;
@@ -80,8 +80,8 @@ static bool is_file(const struct compose_files *files, const char *path)
     return type == COMPOSE_REGULAR || type == COMPOSE_SPECIAL;
 }
 
-static const char *first_file(const struct compose_files *files, const char *directory,
-                              const char *infix, struct arena *mem)
+static const char *find_standard_file(const struct compose_files *files, const char *directory,
+                                      const char *infix, struct arena *mem)
 {
     static const char *const names[][2] = {{"compose", "yaml"},
                                            {"compose", "yml"},
@@ -90,7 +90,7 @@ static const char *first_file(const struct compose_files *files, const char *dir
 
     for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
         const char *name = arena_printf(mem, "%s%s.%s", names[i][0], infix, names[i][1]);
-        const char *path = scalars_path(mem, directory, name);
+        const char *path = scalars_join_path(mem, directory, name);
 
         if (is_file(files, path))
             return path;
@@ -98,10 +98,10 @@ static const char *first_file(const struct compose_files *files, const char *dir
     return NULL;
 }
 
-static const char *compose_default_file(const struct compose_options *options, struct arena *mem)
+static const char *find_default_file(const struct compose_options *options, struct arena *mem)
 {
     for (const char *at = options->working_directory;; at = scalars_directory_of(mem, at)) {
-        const char *path = first_file(&options->files, at, "", mem);
+        const char *path = find_standard_file(&options->files, at, "", mem);
 
         if (path || strcmp(at, "/") == 0)
             return path;
@@ -112,12 +112,12 @@ static const char *compose_default_file(const struct compose_options *options, s
 static struct tree *list_from_option(struct compose_context *c, struct compose_list given,
                                      const char *variable, char separator)
 {
-    struct tree *list = tree_new(c, TREE_LIST, nowhere);
+    struct tree *list = tree_new(c, TREE_LIST, no_position);
 
     if (!given.count && variable && *variable)
-        return scalars_split(c, variable, separator, nowhere);
+        return scalars_split(c, variable, separator, no_position);
     for (uint32_t i = 0; i < given.count; i++)
-        tree_append(c, list, tree_scalar(c, TREE_TEXT, given.items[i], nowhere));
+        tree_append(c, list, tree_scalar(c, TREE_TEXT, given.items[i], no_position));
     return list;
 }
 
@@ -127,7 +127,7 @@ static struct tree *absolute_paths(const struct loader *l, struct tree *list)
 
     TREE_EACH (item, list) {
         if (strcmp(item->text, "-") != 0)
-            item->text = scalars_path(l->c->mem, l->options->working_directory, item->text);
+            item->text = scalars_join_path(l->c->mem, l->options->working_directory, item->text);
     }
     return list;
 }
@@ -139,14 +139,14 @@ static struct compose_scope *read_variables(struct loader *l, const struct compo
                                             const struct tree *paths, const char *directory)
 {
     struct compose_scope *scope = arena_alloc(l->c->mem, sizeof(*scope));
-    struct tree *values = tree_new(l->c, TREE_MAP, nowhere), *item;
-    struct tree *implicit = tree_new(l->c, TREE_LIST, nowhere);
-    const char *dotenv = scalars_path(l->c->mem, directory, ".env");
+    struct tree *values = tree_new(l->c, TREE_MAP, no_position), *item;
+    struct tree *implicit = tree_new(l->c, TREE_LIST, no_position);
+    const char *dotenv = scalars_join_path(l->c->mem, directory, ".env");
     struct bytes text;
 
     if (!tree_count(paths) && !l->options->files.standalone &&
         is_file(&l->options->files, dotenv)) {
-        tree_append(l->c, implicit, tree_scalar(l->c, TREE_TEXT, dotenv, nowhere));
+        tree_append(l->c, implicit, tree_scalar(l->c, TREE_TEXT, dotenv, no_position));
         paths = implicit;
     }
     TREE_EACH (item, paths) {
@@ -160,9 +160,9 @@ static struct compose_scope *read_variables(struct loader *l, const struct compo
     return scope;
 }
 
-static struct compose_scope process_scope(const struct loader *l)
+static struct compose_scope scope_from_environment(const struct loader *l)
 {
-    struct tree *values = tree_new(l->c, TREE_MAP, nowhere);
+    struct tree *values = tree_new(l->c, TREE_MAP, no_position);
 
     for (const char *const *entry = l->options->environment; entry && *entry; entry++) {
         size_t len = strcspn(*entry, "=");
@@ -171,7 +171,7 @@ static struct compose_scope process_scope(const struct loader *l)
             tree_put(l->c, values, arena_str(l->c->mem, bytes_of(*entry, len)), TREE_TEXT,
                      *entry + len + 1);
     }
-    return (struct compose_scope){.values = values, .unset = tree_new(l->c, TREE_MAP, nowhere)};
+    return (struct compose_scope){.values = values, .unset = tree_new(l->c, TREE_MAP, no_position)};
 }
 
 /* ---- extends and include ---- */
@@ -209,7 +209,7 @@ static bool prepare_document(struct loader *l, const struct unit *unit, struct t
 {
     interpolate_tree(l->c, unit->scope, document);
     if (!l->c->errors_n)
-        canonical_document(l->c, document, directory, unit->scope);
+        canonical_convert(l->c, document, directory, unit->scope);
     return !l->c->errors_n;
 }
 
@@ -225,7 +225,7 @@ static struct tree *services_of_file(struct loader *l, const struct unit *unit,
         merged = tree_set(l->c, unit->extended, file->text, tree_new(l->c, TREE_MAP, file->at));
         TREE_EACH (document, documents) {
             if (prepare_document(l, unit, document, scalars_directory_of(l->c->mem, file->text)))
-                merging_object(l->c, &compose_file_key, merged, document);
+                merging_merge_object(l->c, &compose_file_key, merged, document);
         }
     }
     return tree_get(merged, "services");
@@ -256,7 +256,7 @@ static struct tree *resolve_extends(struct loader *l, const struct unit *unit,
     struct tree *merged = tree_copy(l->c, base);
 
     tree_remove(service, "extends");
-    merging_object(l->c, compose_key_find(&compose_file_key, "services"), merged, service);
+    merging_merge_object(l->c, compose_key_find(&compose_file_key, "services"), merged, service);
     merged->at = service->at;
     merged->key_at = service->key_at;
     merged->tag = service->tag;
@@ -272,7 +272,7 @@ static void load_include(struct loader *l, const struct unit *parent, const stru
     const struct tree *paths = tree_get(include, "path"), *path;
     struct tree *included = tree_new(l->c, TREE_MAP, include->at);
     struct unit unit = {.directory = tree_text(include, "project_directory"),
-                        .extended = tree_new(l->c, TREE_MAP, nowhere)};
+                        .extended = tree_new(l->c, TREE_MAP, no_position)};
 
     if (!tree_count(paths)) {
         compose_error(l->c, include->at, "include: path is missing");
@@ -290,7 +290,7 @@ static void load_include(struct loader *l, const struct unit *parent, const stru
             load_documents(l, &unit, parse_file(l, path->text, path->at), &trail, included);
     }
     tree_remove(included, "name");
-    merging_object(l->c, &compose_file_key, model, included);
+    merging_merge_object(l->c, &compose_file_key, model, included);
 }
 
 static void load_documents(struct loader *l, const struct unit *unit, const struct tree *documents,
@@ -309,7 +309,7 @@ static void load_documents(struct loader *l, const struct unit *unit, const stru
         TREE_EACH (item, services)
             resolve_extends(l, unit, services, item, NULL);
         if (!l->c->errors_n)
-            merging_object(l->c, &compose_file_key, model, document);
+            merging_merge_object(l->c, &compose_file_key, model, document);
     }
 }
 
@@ -337,7 +337,7 @@ static void choose_name(struct loader *l, const struct tree *files, struct compo
     if (given && *given) {
         name = given;
         if (strcmp(given, normalized_name(l->c->mem, given)) != 0)
-            compose_error(l->c, nowhere,
+            compose_error(l->c, no_position,
                           "invalid project name \"%s\": use lowercase letters, digits, `-` and "
                           "`_`, and start with a letter or digit",
                           given);
@@ -353,7 +353,7 @@ static void choose_name(struct loader *l, const struct tree *files, struct compo
     ret->named = *normalized_name(l->c->mem, name) != '\0';
     ret->name = normalized_name(l->c->mem, ret->named ? name : strrchr(ret->directory, '/'));
     if (!*ret->name)
-        compose_error(l->c, nowhere, "the directory %s gives no project name: use -p NAME",
+        compose_error(l->c, no_position, "the directory %s gives no project name: use -p NAME",
                       ret->directory);
 }
 
@@ -366,25 +366,26 @@ static const char *directory_of_files(const struct loader *l, const struct tree 
 
 static void add_default_files(struct loader *l, struct tree *paths)
 {
-    const char *path = compose_default_file(l->options, l->c->mem);
+    const char *path = find_default_file(l->options, l->c->mem);
 
     if (!path) {
-        compose_error(l->c, nowhere,
+        compose_error(l->c, no_position,
                       "there is no compose.yaml or docker-compose.yml in %s or above: use -f FILE",
                       l->options->working_directory);
         return;
     }
-    tree_append(l->c, paths, tree_scalar(l->c, TREE_TEXT, path, nowhere));
-    path = first_file(&l->options->files, directory_of_files(l, paths), ".override", l->c->mem);
+    tree_append(l->c, paths, tree_scalar(l->c, TREE_TEXT, path, no_position));
+    path = find_standard_file(&l->options->files, directory_of_files(l, paths), ".override",
+                              l->c->mem);
     if (path)
-        tree_append(l->c, paths, tree_scalar(l->c, TREE_TEXT, path, nowhere));
+        tree_append(l->c, paths, tree_scalar(l->c, TREE_TEXT, path, no_position));
 }
 
 /* The working directory's .env may select the Compose files. The project directory's .env is then read too. */
 static struct tree *find_files(struct loader *l, struct compose_project *ret)
 {
     const struct compose_options *o = l->options;
-    struct compose_scope process = process_scope(l);
+    struct compose_scope process = scope_from_environment(l);
     struct tree *env_files =
         absolute_paths(l, list_from_option(l->c, o->env_files,
                                            interpolate_lookup(&process, "COMPOSE_ENV_FILES"), ','));
@@ -409,13 +410,13 @@ bool compose_load(struct compose_project *ret, struct compose_context *c,
                   const struct compose_options *options)
 {
     struct loader l = {.c = c, .options = options};
-    struct tree *files = tree_new(c, TREE_LIST, nowhere), *path;
+    struct tree *files = tree_new(c, TREE_LIST, no_position), *path;
 
     *ret = (struct compose_project){.files = options->files};
     const struct tree *paths = find_files(&l, ret);
 
     TREE_EACH (path, paths) {
-        struct tree *documents = parse_file(&l, path->text, nowhere);
+        struct tree *documents = parse_file(&l, path->text, no_position);
 
         if (documents)
             tree_append(c, files, documents);
@@ -424,7 +425,7 @@ bool compose_load(struct compose_project *ret, struct compose_context *c,
         return false;
     choose_name(&l, files, ret);
     struct tree *values = tree_copy(c, ret->scope.values);
-    struct unit unit = {ret->directory, &ret->scope, tree_new(c, TREE_MAP, nowhere)};
+    struct unit unit = {ret->directory, &ret->scope, tree_new(c, TREE_MAP, no_position)};
 
     tree_put(c, values, "COMPOSE_PROJECT_NAME", TREE_TEXT, ret->name);
     ret->scope.values = values;

@@ -27,7 +27,7 @@ static bool strip_underscores(const char *text, char ret[NUMBER_MAX])
     return true;
 }
 
-bool scalars_int(const char *text, int64_t *ret)
+bool scalars_parse_int(const char *text, int64_t *ret)
 {
     char plain[NUMBER_MAX], *end;
     int base = 0;
@@ -47,7 +47,7 @@ bool scalars_int(const char *text, int64_t *ret)
     return !*end && !errno;
 }
 
-bool scalars_float(const char *text, double *ret)
+bool scalars_parse_float(const char *text, double *ret)
 {
     char plain[NUMBER_MAX], *end;
 
@@ -72,7 +72,7 @@ const char *scalars_float_text(struct arena *mem, double value)
     return arena_printf(mem, "%.*f", digits - 1 > exponent ? digits - 1 - exponent : 0, value);
 }
 
-bool scalars_bool(const char *text, bool *ret)
+bool scalars_parse_bool(const char *text, bool *ret)
 {
     static const char *const words[] = {"false", "true", "no", "yes", "n", "y", "off", "on"};
 
@@ -99,7 +99,7 @@ static bool parse_decimal(const char **text, long double *ret)
     return !*end;
 }
 
-bool scalars_bytes(const char *text, int64_t *ret)
+bool scalars_parse_size(const char *text, int64_t *ret)
 {
     static const char units[] = "kmgtp";
     long double value;
@@ -122,7 +122,7 @@ bool scalars_bytes(const char *text, int64_t *ret)
     return true;
 }
 
-bool scalars_duration(const char *text, int64_t *ret_ns)
+bool scalars_parse_duration(const char *text, int64_t *ret_ns)
 {
     static const struct {
         const char *name;
@@ -203,7 +203,7 @@ static const char *parse_word(const char *p, struct buf *word)
     return quote || group ? NULL : p;
 }
 
-struct tree *scalars_words(struct compose_context *c, const struct tree *text)
+struct tree *scalars_split_words(struct compose_context *c, const struct tree *text)
 {
     struct tree *words = tree_new(c, TREE_LIST, text->at);
     const char *p = text->text;
@@ -245,7 +245,7 @@ struct tree *scalars_split(struct compose_context *c, const char *text, char sep
 
 /* ---- paths ---- */
 
-const char *scalars_path(struct arena *mem, const char *directory, const char *path)
+const char *scalars_join_path(struct arena *mem, const char *directory, const char *path)
 {
     if (*path == '/')
         return path;
@@ -268,5 +268,5 @@ const char *scalars_path(struct arena *mem, const char *directory, const char *p
 
 const char *scalars_directory_of(struct arena *mem, const char *absolute_path)
 {
-    return scalars_path(mem, absolute_path, "..");
+    return scalars_join_path(mem, absolute_path, "..");
 }

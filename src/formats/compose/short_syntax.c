@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static struct tree *object_with(struct compose_context *c, const char *key, struct tree *value)
+static struct tree *wrap_in_map(struct compose_context *c, const char *key, struct tree *value)
 {
     struct tree *map = tree_new(c, TREE_MAP, value->at);
 
@@ -26,7 +26,7 @@ static const char *without_brackets(struct arena *mem, const char *address)
 
 /* ---- ports ---- */
 
-bool short_syntax_port_range(const char *text, uint32_t *ret_first, uint32_t *ret_last)
+bool short_syntax_parse_ports(const char *text, uint32_t *ret_first, uint32_t *ret_last)
 {
     char *end;
 
@@ -76,8 +76,8 @@ static void expand_port(struct compose_context *c, const struct tree *item, stru
     uint32_t first, last, host_first = 0, host_last = 0;
     struct in6_addr address;
 
-    if (!short_syntax_port_range(p.target, &first, &last) || !first ||
-        (*p.published && !short_syntax_port_range(p.published, &host_first, &host_last)) ||
+    if (!short_syntax_parse_ports(p.target, &first, &last) || !first ||
+        (*p.published && !short_syntax_parse_ports(p.published, &host_first, &host_last)) ||
         (*p.published && first != last && last - first != host_last - host_first) ||
         (*p.address &&
          inet_pton(strchr(p.address, ':') ? AF_INET6 : AF_INET, p.address, &address) != 1)) {
@@ -164,7 +164,7 @@ static struct tree *expand_items(struct compose_context *c, const struct compose
     struct tree *list = tree_new(c, TREE_LIST, value->at), *item;
 
     if (key->syntax == SYNTAX_FIRST_KEY && tree_is_scalar(value))
-        tree_append(c, list, object_with(c, key->keys[0].name, tree_copy(c, value)));
+        tree_append(c, list, wrap_in_map(c, key->keys[0].name, tree_copy(c, value)));
     else if (value->kind != TREE_LIST)
         return value;
     TREE_EACH (item, value) {
@@ -177,7 +177,7 @@ static struct tree *expand_items(struct compose_context *c, const struct compose
         else if (key->syntax == SYNTAX_DEVICE)
             tree_append(c, list, expand_device(c, item));
         else
-            tree_append(c, list, object_with(c, key->keys[0].name, item));
+            tree_append(c, list, wrap_in_map(c, key->keys[0].name, item));
     }
     return list;
 }
@@ -245,7 +245,7 @@ static struct tree *expand_gpus(struct compose_context *c, const struct tree *va
 {
     struct tree *list = tree_new(c, TREE_LIST, value->at);
 
-    tree_append(c, list, object_with(c, "count", tree_scalar(c, TREE_INT, "-1", value->at)));
+    tree_append(c, list, wrap_in_map(c, "count", tree_scalar(c, TREE_INT, "-1", value->at)));
     return list;
 }
 
@@ -258,7 +258,7 @@ struct tree *short_syntax_expand(struct compose_context *c, const struct compose
     case SYNTAX_FIRST_KEY:
         if (key->type == COMPOSE_OBJECTS)
             return expand_items(c, key, value);
-        return tree_is_scalar(value) ? object_with(c, key->keys[0].name, tree_copy(c, value))
+        return tree_is_scalar(value) ? wrap_in_map(c, key->keys[0].name, tree_copy(c, value))
                                      : value;
     case SYNTAX_PORT:
     case SYNTAX_VOLUME:

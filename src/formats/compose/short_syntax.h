@@ -11,6 +11,6 @@ struct tree *short_syntax_expand(struct compose_context *c, const struct compose
                                  struct tree *parent, struct tree *value);
 
 /* Parses "80" or "80-90". Returns false if the text is not a port range. */
-bool short_syntax_port_range(const char *text, uint32_t *ret_first, uint32_t *ret_last);
+bool short_syntax_parse_ports(const char *text, uint32_t *ret_first, uint32_t *ret_last);
 
 #endif

@@ -76,7 +76,7 @@ const struct bytes *translation_texts(struct arena *mem, const struct tree *list
     return texts;
 }
 
-struct bytes compose_literal(struct arena *mem, struct bytes text)
+struct bytes compose_escape(struct arena *mem, struct bytes text)
 {
     struct buf out = {0};
 
@@ -208,7 +208,7 @@ static bool has_valid_settings(const struct service_spec *spec, struct buf *why)
     struct service_spec without_mounts = *spec;
 
     without_mounts.container.mounts_n = 0;
-    return container_rules_settings(&without_mounts, why);
+    return container_rules_check(&without_mounts, why);
 }
 
 static void check_bounds(struct translation *t)
@@ -262,11 +262,11 @@ static void check_relations(struct translation *t, const struct tree *services)
 
     TREE_EACH (service, services) {
         const char *full = arena_str(t->mem, t->result->specs[service_i].name);
-        const struct tree *twin = tree_get(names, full);
+        const struct tree *duplicate = tree_get(names, full);
 
-        if (twin)
+        if (duplicate)
             compose_error(t->c, service->key_at, "%s and %s would both be called %s: rename one",
-                          twin->text, service->key, full);
+                          duplicate->text, service->key, full);
         tree_put(t->c, names, full, TREE_TEXT, service->key);
         TREE_EACH (item, tree_get(service, "depends_on")) {
             struct service_spec *other = translation_spec_of(t, item->key);
@@ -287,11 +287,11 @@ static void check_relations(struct translation *t, const struct tree *services)
 
 static void check_options(struct translation *t)
 {
-    static const struct compose_at nowhere;
+    static const struct compose_at no_position;
 
     for (uint32_t i = 0; i < t->options->ignore.count; i++) {
         if (!compose_key_exists(t->options->ignore.items[i]))
-            compose_error(t->c, nowhere,
+            compose_error(t->c, no_position,
                           "--ignore %s: there is no such key; see `kith compose keys`",
                           t->options->ignore.items[i]);
     }
@@ -299,13 +299,13 @@ static void check_options(struct translation *t)
         const char *rule = t->options->publish.items[i];
 
         if (!t->remapped[i] && strcmp(rule, "auto") != 0 && strcmp(rule, "none") != 0)
-            compose_error(t->c, nowhere,
+            compose_error(t->c, no_position,
                           "--publish %s matches no published port: write OLD=NEW, +OFFSET, auto "
                           "or none",
                           rule);
     }
-    if (!stack_name_ok(bytes_str(t->project->name)))
-        compose_error(t->c, nowhere, STACK_NAME_RULE ": choose one with -p");
+    if (!stack_name_is_valid(bytes_str(t->project->name)))
+        compose_error(t->c, no_position, STACK_NAME_RULE ": choose one with -p");
 }
 
 bool compose_translate(struct translated *ret, struct compose_context *c,
@@ -329,7 +329,7 @@ bool compose_translate(struct translated *ret, struct compose_context *c,
                             .notes = t.notes};
     if (!services->count)
         compose_error(c, services->at, "no service is active: use --profile");
-    translate_survey_mounts(&t);
+    translate_find_volume_dirs(&t);
     TREE_EACH (service, services) {
         t.service = service;
         check_key_support(&t, compose_key_find(&compose_file_key, "services"), service, "",

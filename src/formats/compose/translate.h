@@ -47,6 +47,6 @@ bool compose_translate(struct translated *ret, struct compose_context *c,
                        const struct translate_options *options);
 
 /* Returns `text` with "${" escaped, so that a host does not expand it as one of Kith's variables. */
-struct bytes compose_literal(struct arena *mem, struct bytes text);
+struct bytes compose_escape(struct arena *mem, struct bytes text);
 
 #endif

@@ -49,7 +49,7 @@ static void translate_security(struct translation *t, struct container_spec *con
 {
     const struct tree *item;
 
-    container->privileged = tree_true(t->service, "privileged");
+    container->privileged = tree_is_true(t->service, "privileged");
     container->cap_add = read_capabilities(t, "cap_add", &container->cap_add_n);
     container->cap_drop = read_capabilities(t, "cap_drop", &container->cap_drop_n);
     TREE_EACH (item, tree_get(t->service, "security_opt")) {
@@ -93,7 +93,7 @@ static void translate_sysctls(struct translation *t, struct container_spec *cont
 }
 
 /* Parses a size as Docker's log drivers do: 10m is 10,000,000, and so is 10MiB. Returns 0 if the text is not a size. */
-static double log_file_bytes(const char *text)
+static double parse_log_size(const char *text)
 {
     static const char prefixes[] = "kmgtp";
     char *unit = NULL;
@@ -129,10 +129,10 @@ static void translate_logging(struct translation *t)
         if (strcmp(item->key, "max-size") == 0 && strcmp(item->text, "-1") == 0) {
             translation_note(t, "logs are never unlimited: set max-size to keep more than 50 MiB");
         } else if (strcmp(item->key, "max-size") == 0) {
-            if (!((file_bytes = log_file_bytes(item->text)) > 0))
+            if (!((file_bytes = parse_log_size(item->text)) > 0))
                 compose_error(t->c, item->at, "max-size must be a size such as 10m");
         } else if (strcmp(item->key, "max-file") == 0) {
-            if (!scalars_int(item->text, &count) || count < 1)
+            if (!scalars_parse_int(item->text, &count) || count < 1)
                 compose_error(t->c, item->at, "max-file must be a number of at least 1");
             files = (double)count;
         } else {
@@ -159,17 +159,17 @@ void translate_container(struct translation *t)
     int64_t shm_bytes = tree_int(service, "shm_size", 0);
 
     refuse_other_values(t);
-    container->init = tree_true(service, "init") ? CONTAINER_INIT_YES : CONTAINER_INIT_DEFAULT;
+    container->init = tree_is_true(service, "init") ? CONTAINER_INIT_YES : CONTAINER_INIT_DEFAULT;
     container->hostname = bytes_str(tree_text(service, "hostname"));
     container->domainname = bytes_str(tree_text(service, "domainname"));
-    container->read_only = tree_true(service, "read_only");
+    container->read_only = tree_is_true(service, "read_only");
     container->shm_bytes = shm_bytes > 0 ? (uint64_t)shm_bytes : 0;
     container->groups =
         translation_texts(t->mem, tree_get(service, "group_add"), &container->groups_n);
     container->host_pid = tree_is(service, "pid", "host");
     container->host_ipc = tree_is(service, "ipc", "host");
-    container->tty = tree_true(service, "tty");
-    container->stdin_open = tree_true(service, "stdin_open");
+    container->tty = tree_is_true(service, "tty");
+    container->stdin_open = tree_is_true(service, "stdin_open");
     container->oom_score_adj = tree_int(service, "oom_score_adj", 0);
     translate_security(t, container);
     translate_ulimits(t, container);

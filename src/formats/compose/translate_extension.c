@@ -95,9 +95,9 @@ void translate_extension(struct translation *t)
              arena_str(t->mem, t->spec->container.image));
     /* The first pass only finds the spellings that the schema rejects. */
     spec_errors_init(&errors, "", (struct bytes){0}, t->mem);
-    struct schema_context trial = context;
+    struct schema_context first_pass = context;
 
-    schema_read(&trial, &service_schema, to_yaml(t->mem, document, &errors),
+    schema_read(&first_pass, &service_schema, to_yaml(t->mem, document, &errors),
                 &(struct service_spec){0});
     const struct yaml_node *yaml = to_yaml(t->mem, document, &errors);
 
@@ -107,5 +107,5 @@ void translate_extension(struct translation *t)
         service_check(&context, t->spec, yaml);
     for (uint32_t i = 0; i < errors.count; i++)
         compose_error(t->c, (struct compose_at){extension->at.source, errors.list[i].at},
-                      "x-kith: %s", errors.list[i].what);
+                      "x-kith: %s", errors.list[i].message);
 }

@@ -28,7 +28,7 @@ static enum compose_file_type file_type_of(const struct translation *t, const ch
 static struct mount_spec *add_mount(struct mount_builder *m, enum mount_kind kind,
                                     const char *target)
 {
-    target = scalars_path(m->t->mem, "/", target + strspn(target, "/"));
+    target = scalars_join_path(m->t->mem, "/", target + strspn(target, "/"));
     if (tree_get(m->targets, target))
         return NULL;
     tree_put(m->t->c, m->targets, target, TREE_NULL, "");
@@ -74,7 +74,7 @@ static const char *relative_to(const char *directory, const char *path)
     return path + len + (path[len] == '/');
 }
 
-void translate_survey_mounts(struct translation *t)
+void translate_find_volume_dirs(struct translation *t)
 {
     const struct tree *service, *item;
 
@@ -88,7 +88,7 @@ void translate_survey_mounts(struct translation *t)
             enum compose_file_type type = file_type_of(t, source->text);
 
             if (type == COMPOSE_ABSENT ||
-                (type == COMPOSE_DIRECTORY && !tree_true(item, "read_only")))
+                (type == COMPOSE_DIRECTORY && !tree_is_true(item, "read_only")))
                 tree_set(t->c, t->directories, source->text, tree_copy(t->c, source));
         }
     }
@@ -107,7 +107,7 @@ static const struct tree *enclosing_volume(const struct translation *t, const ch
 }
 
 /* Returns the volume name for a local directory. It does not depend on where the project is checked out. */
-static const char *directory_volume(const struct translation *t, const struct tree *directory)
+static const char *directory_volume_name(const struct translation *t, const struct tree *directory)
 {
     const char *home = interpolate_lookup(&t->project->scope, "HOME"), *rest;
     const char *from = t->project->directory;
@@ -135,7 +135,7 @@ static void mount_local(struct translation *t, struct mount_spec *mount, const s
         return;
     }
     bool exists = file_type_of(t, directory->text) != COMPOSE_ABSENT;
-    const char *name = directory_volume(t, directory);
+    const char *name = directory_volume_name(t, directory);
 
     mount->kind = MOUNT_KIND_VOLUME;
     mount->volume = bytes_str(name);
@@ -175,13 +175,13 @@ static void mount_bind(struct mount_builder *m, const struct tree *item)
 
     if (!mount)
         return;
-    mount->read_only = tree_true(item, "read_only");
+    mount->read_only = tree_is_true(item, "read_only");
     mount->must_exist = !tree_get(item, "bind") || tree_is(item, "bind.create_host_path", "false");
     if (source->base != TREE_ABSOLUTE) {
         mount_local(t, mount, source);
         return;
     }
-    mount->host = bytes_str(scalars_path(t->mem, source->text, "."));
+    mount->host = bytes_str(scalars_join_path(t->mem, source->text, "."));
     mount->options = bytes_str(tree_text(item, "bind.propagation"));
     if (relative_to(t->project->directory, source->text))
         translation_note(t, "%s is a path on its host; a relative path would ship the local files",
@@ -254,7 +254,7 @@ static bool is_per_replica(struct translation *t, const struct tree *volume)
     const struct tree *value = tree_get(extension, "per_replica");
     bool on = false;
 
-    if (extension && (!value || extension->count != 1 || !scalars_bool(value->text, &on)))
+    if (extension && (!value || extension->count != 1 || !scalars_parse_bool(value->text, &on)))
         compose_error(t->c, extension->key_at, "x-kith of a volume is {per_replica: true}");
     return on;
 }
@@ -269,11 +269,11 @@ static void mount_volume(struct mount_builder *m, const struct tree *item)
 
     if (!mount)
         return;
-    mount->read_only = tree_true(item, "read_only");
-    mount->no_copy = tree_true(item, "volume.nocopy");
+    mount->read_only = tree_is_true(item, "read_only");
+    mount->no_copy = tree_is_true(item, "volume.nocopy");
     mount->subpath = bytes_str(tree_text(item, "volume.subpath"));
     mount->volume = bytes_str(tree_text(volume, "name"));
-    mount->must_exist = tree_true(volume, "external");
+    mount->must_exist = tree_is_true(volume, "external");
     if (driver && strcmp(driver->text, "local") != 0)
         translation_refuse(t, driver, "volumes.driver", "Kith has no Docker plugins");
     if (!volume)
@@ -295,7 +295,7 @@ static void mount_tmpfs(struct mount_builder *m, const struct tree *item)
     if (!mount)
         return;
     mount->options = bytes_str(options + (*options == ','));
-    mount->read_only = tree_true(item, "read_only");
+    mount->read_only = tree_is_true(item, "read_only");
 }
 
 static void mount_item(struct mount_builder *m, const struct tree *item)
@@ -388,7 +388,7 @@ static void mount_file(struct mount_builder *m, const char *kind, const struct t
     const char *target = tree_text(use, tree_get(use, "target") ? "target" : "source");
     bool secret = strcmp(kind, "secrets") == 0;
     struct mount_spec *mount = add_mount(
-        m, MOUNT_KIND_SECRET, scalars_path(t->mem, secret ? "/run/secrets" : "/", target));
+        m, MOUNT_KIND_SECRET, scalars_join_path(t->mem, secret ? "/run/secrets" : "/", target));
 
     if (!mount) {
         compose_error(t->c, use->at, "%s: another mount has the target %s", kind, target);
@@ -398,7 +398,7 @@ static void mount_file(struct mount_builder *m, const char *kind, const struct t
     mount->uid = owner_id(t, use, "uid");
     mount->gid = owner_id(t, use, "gid");
     mount->mode = (uint16_t)tree_int(use, "mode", 0);
-    if (tree_true(declared, "external")) {
+    if (tree_is_true(declared, "external")) {
         char *name = arena_str(t->mem, bytes_str(tree_text(declared, "name")));
 
         for (char *p = name; *p; p++) /* the names of Kith's secrets are DNS labels */

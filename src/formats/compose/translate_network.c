@@ -21,7 +21,7 @@ static void check_network(struct translation *t, const struct tree *network)
                            "use bridge or overlay, or network_mode: host");
     if (ipam && strcmp(ipam->text, "default") != 0)
         translation_refuse(t, ipam, "networks.ipam.driver", "Kith assigns the addresses");
-    if (tree_true(network, "enable_ipv6"))
+    if (tree_is_true(network, "enable_ipv6"))
         translation_refuse(t, tree_get(network, "enable_ipv6"), "networks.enable_ipv6",
                            "private networks have IPv4 only");
     if (tree_is(network, "enable_ipv4", "false"))
@@ -36,8 +36,8 @@ static struct network_use translate_attachment(struct translation *t, const stru
     struct bytes *aliases = arena_array(t->mem, tree_count(given) + 2, sizeof(*aliases));
     struct network_use use = {.name = bytes_str(tree_text(network, "name")),
                               .aliases = aliases,
-                              .internal = tree_true(network, "internal"),
-                              .external = tree_true(network, "external")};
+                              .internal = tree_is_true(network, "internal"),
+                              .external = tree_is_true(network, "external")};
 
     check_network(t, network);
     TREE_EACH (item, given)
@@ -103,7 +103,7 @@ static void translate_names(struct translation *t, struct network_spec *network)
         size_t len = strcspn(item->text, "=");
 
         hosts[t->spec->container.hosts_n++] = (struct pair){
-            bytes_of(item->text, len), compose_literal(t->mem, bytes_str(item->text + len + 1))};
+            bytes_of(item->text, len), compose_escape(t->mem, bytes_str(item->text + len + 1))};
     }
     network->dns = translation_texts(t->mem, tree_get(t->service, "dns"), &network->dns_n);
     network->dns_search =
@@ -145,7 +145,7 @@ static bool read_port(struct translation *t, const struct tree *item, struct pub
     const char *published = tree_text(item, "published"), *address = tree_text(item, "host_ip");
     int64_t target = tree_int(item, "target", 0);
     uint32_t first = 0, last = 0;
-    bool valid = !*published || short_syntax_port_range(published, &first, &last);
+    bool valid = !*published || short_syntax_parse_ports(published, &first, &last);
     long port = remap_port(t, first);
 
     if (!valid || target < 1 || target > UINT16_MAX || port > UINT16_MAX) {
@@ -204,7 +204,7 @@ static void translate_published(struct translation *t, struct network_spec *netw
 /* ---- named ports ---- */
 
 /* Every port is reachable within a network. Only lookups, the mesh and the ingress need names for them. */
-static void name_port(struct translation *t, struct port_spec *ports, const char *text)
+static void add_named_port(struct translation *t, struct port_spec *ports, const char *text)
 {
     char *end;
     unsigned long number = strtoul(text, &end, 10);
@@ -229,12 +229,12 @@ static void translate_named_ports(struct translation *t)
     t->spec->ports = ports;
     TREE_EACH (item, tree_get(t->service, "ports")) {
         if (tree_is(item, "protocol", "tcp"))
-            name_port(t, ports, tree_text(item, "target"));
+            add_named_port(t, ports, tree_text(item, "target"));
     }
     TREE_EACH (item, tree_get(t->service, "expose"))
-        name_port(t, ports, item->text);
+        add_named_port(t, ports, item->text);
     for (uint32_t i = 0; t->image && i < t->image->ports_n; i++)
-        name_port(t, ports, arena_str(t->mem, t->image->ports[i]));
+        add_named_port(t, ports, arena_str(t->mem, t->image->ports[i]));
 }
 
 void translate_network(struct translation *t)

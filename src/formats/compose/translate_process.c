@@ -125,7 +125,7 @@ static void translate_healthcheck(struct translation *t)
     uint32_t argv_n = test_n ? build_check_argv(t->mem, test, test_n, &argv)
                              : build_check_argv(t->mem, image->test, image->test_n, &argv);
 
-    if (!argv_n || tree_true(health, "disable"))
+    if (!argv_n || tree_is_true(health, "disable"))
         return;
     if (tree_get(extension, "check") || tree_get(extension, "readiness")) {
         translation_note(t, "the check under x-kith replaces its healthcheck");
@@ -139,7 +139,7 @@ static void translate_healthcheck(struct translation *t)
         argv_n = 1;
     }
     for (uint32_t i = 0; i < argv_n; i++)
-        argv[i] = compose_literal(t->mem, argv[i]);
+        argv[i] = compose_escape(t->mem, argv[i]);
     check->kind = CHECK_KIND_EXEC;
     check->argv = argv;
     check->argv_n = argv_n;
@@ -153,8 +153,8 @@ static void translate_stop(struct translation *t)
                         : t->image ? t->image->stop_signal
                                    : (struct bytes){0};
 
-    if (signals_number(name))
-        t->spec->stop.signal = signals_number(name);
+    if (signals_parse(name))
+        t->spec->stop.signal = signals_parse(name);
     else if (name.len)
         compose_error(t->c, (given ? given : t->service)->key_at,
                       "%s: " BYTES_FMT " is not a signal: set stop_signal", t->service->key,

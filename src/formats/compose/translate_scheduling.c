@@ -181,7 +181,7 @@ static void translate_dependencies(struct translation *t)
                          : tree_is(item, "condition", "service_healthy")
                              ? START_CONDITION_HEALTHY
                              : START_CONDITION_COMPLETED,
-            .optional = !tree_true(item, "required")};
+            .optional = !tree_is_true(item, "required")};
 }
 
 void translate_scheduling(struct translation *t)

@@ -51,7 +51,7 @@ void translate_container(struct translation *t);
 void translate_devices(struct translation *t);
 void translate_network(struct translation *t);
 /* Fills t->directories, before the first translate_mounts(). */
-void translate_survey_mounts(struct translation *t);
+void translate_find_volume_dirs(struct translation *t);
 /* The services that `volumes_from` names must already be translated. */
 void translate_mounts(struct translation *t);
 /* x-kith. Must run last. */

@@ -8,7 +8,7 @@ static void append_literals(struct arena *mem, struct bytes *to, uint32_t *to_n,
                             const struct bytes *words, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
-        to[(*to_n)++] = compose_literal(mem, words[i]);
+        to[(*to_n)++] = compose_escape(mem, words[i]);
 }
 
 /* Replaces the placeholders in a command line by the bundle's words. */
@@ -42,7 +42,7 @@ static void add_variables(struct arena *mem, const struct bundle *b, struct serv
     for (uint32_t i = 0; i < spec->env_n; i++)
         env[i] = spec->env[i];
     for (uint32_t i = 0; i < b->env_n; i++)
-        env[spec->env_n++] = (struct pair){b->env[i].name, compose_literal(mem, b->env[i].value)};
+        env[spec->env_n++] = (struct pair){b->env[i].name, compose_escape(mem, b->env[i].value)};
     spec->env = env;
 }
 

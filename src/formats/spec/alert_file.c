@@ -158,7 +158,7 @@ static void read_rules(struct schema_context *c, const struct schema_key *key,
 {
     struct alert_rules *ret = field;
 
-    if (!map_file_list(c, key, node))
+    if (!map_file_check_list(c, key, node))
         return;
     struct alert_rule *rules = arena_array(c->mem, node->count, sizeof(*rules));
 
@@ -180,7 +180,7 @@ static void read_receivers(struct schema_context *c, const struct schema_key *ke
 {
     struct alert_rules *ret = field;
 
-    if (!map_file_list(c, key, node))
+    if (!map_file_check_list(c, key, node))
         return;
     struct alert_receiver *receivers = arena_array(c->mem, node->count, sizeof(*receivers));
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #define EXAMPLE        "write for example errors > 5 % for 5m"
-#define FOR_MAX        (7 * 24 * KITH_HOUR)
+#define DURATION_MAX   (7 * 24 * KITH_HOUR)
 #define ANOMALY_PREFIX "odd "
 
 /* A short name such as `cpu` refers to the first series here that ends with it. `figure_unit` is the wire name for a
@@ -171,11 +171,11 @@ static const char *read_metric(struct bytes text, struct alert_rule *ret, struct
         ret->unit = known_metrics[i].unit;
         return NULL;
     }
-    const char *near = text.len ? nearest(text, names, KNOWN_COUNT) : NULL;
+    const char *suggestion = text.len ? nearest_word(text, names, KNOWN_COUNT) : NULL;
 
-    if (near)
+    if (suggestion)
         return arena_printf(mem, "there is no metric " BYTES_FMT "; did you mean %s?",
-                            BYTES_ARG(text), near);
+                            BYTES_ARG(text), suggestion);
     return arena_printf(mem, "there is no metric '" BYTES_FMT "'; %s", BYTES_ARG(text), EXAMPLE);
 }
 
@@ -196,24 +196,25 @@ static const char *read_value(struct bytes text, struct alert_rule *ret)
 
     switch (ret->unit) {
     case FIGURE_UNIT_PERCENT:
-        return units_millis(strip_suffix(text, "%"), &ret->value)
+        return units_parse_millis(strip_suffix(text, "%"), &ret->value)
                    ? "write a percentage, such as 5 %"
                    : NULL;
     case FIGURE_UNIT_MS: /* the value is in thousandths of a millisecond */
-        if (units_duration_us(text, &us) || us < 0)
+        if (units_parse_duration_us(text, &us) || us < 0)
             return "write a duration, such as 200ms or 3d";
         ret->value = (uint64_t)us;
         return NULL;
     case FIGURE_UNIT_BYTES:
     case FIGURE_UNIT_BYTES_PER_SECOND:
-        return units_size_bytes(strip_suffix(text, "/s"), &ret->value)
+        return units_parse_size(strip_suffix(text, "/s"), &ret->value)
                    ? "write a size, such as 2GiB"
                    : NULL;
     case FIGURE_UNIT_COUNT:
     case FIGURE_UNIT_PER_SECOND:
         break;
     }
-    return units_millis(strip_suffix(text, "/s"), &ret->value) ? "write a number, such as 3" : NULL;
+    return units_parse_millis(strip_suffix(text, "/s"), &ret->value) ? "write a number, such as 3"
+                                                                     : NULL;
 }
 
 /* ---- anomaly conditions: odd METRIC ---- */
@@ -257,7 +258,7 @@ const char *alert_when_read(struct bytes text, struct alert_rule *ret, struct ar
 
     ret->when = rest;
     if (split_for(&rest, &duration) &&
-        (units_duration_us(duration, &for_us) || for_us < 0 || for_us > FOR_MAX))
+        (units_parse_duration_us(duration, &for_us) || for_us < 0 || for_us > DURATION_MAX))
         return "for: write a duration of up to 7d, such as 5m";
     ret->for_ms = (uint32_t)(for_us / KITH_MS);
     if (bytes_starts(rest, bytes_str(ANOMALY_PREFIX)))

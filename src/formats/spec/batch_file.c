@@ -16,7 +16,7 @@ struct file_command {
     uint32_t after_n, deadline_ms;
     struct change change;
     struct batch_step step;
-    const struct file_command **before; /* the commands that step.after names */
+    const struct file_command **deps; /* the commands that step.after names */
     bool sorted;
 };
 
@@ -151,36 +151,37 @@ static const struct {
                {"expect", ~(KIND(DRAIN) | KIND(UNDRAIN) | KIND(UNDO)), false}};
 
 /* Sets the command's kind. Reports an error and returns false unless exactly one key names a kind. */
-static bool find_verb(struct schema_context *c, struct file_command *w)
+static bool find_verb(struct schema_context *c, struct file_command *cmd)
 {
     uint32_t found = 0;
 
     for (uint32_t kind = 0; kind < 32; kind++) {
-        if (verbs & (1u << kind) && yaml_get(w->node, command_kind_name((enum command_kind)kind))) {
-            w->change.kind = (enum command_kind)kind;
+        if (verbs & (1u << kind) &&
+            yaml_get(cmd->node, command_kind_name((enum command_kind)kind))) {
+            cmd->change.kind = (enum command_kind)kind;
             found++;
         }
     }
     if (found != 1)
-        spec_error(c->errors, w->node->at,
+        spec_error(c->errors, cmd->node->at,
                    "a command needs exactly one of apply, scale, start, stop, restart, rollback, "
                    "rename, rm, drain, undrain and undo");
     return found == 1;
 }
 
-static void check_options(struct schema_context *c, const struct file_command *w)
+static void check_options(struct schema_context *c, const struct file_command *cmd)
 {
-    const char *verb = command_kind_name(w->change.kind);
+    const char *verb = command_kind_name(cmd->change.kind);
 
     for (size_t k = 0; k < sizeof(options) / sizeof(options[0]); k++) {
-        const struct yaml_node *given = yaml_get(w->node, options[k].key);
-        bool belongs = options[k].verbs & (1u << w->change.kind);
+        const struct yaml_node *given = yaml_get(cmd->node, options[k].key);
+        bool belongs = options[k].verbs & (1u << cmd->change.kind);
 
         if (given && !belongs)
             spec_error(c->errors, given->key_at, "%s cannot be used with %s: remove it",
                        options[k].key, verb);
         else if (!given && belongs && options[k].required)
-            spec_error(c->errors, w->node->at, "%s also needs `%s:`", verb, options[k].key);
+            spec_error(c->errors, cmd->node->at, "%s also needs `%s:`", verb, options[k].key);
     }
 }
 
@@ -192,98 +193,101 @@ static void read_id(struct schema_context *c, const struct yaml_node *map, const
                    "%s: must be a command ID of 26 characters, as `kith commands` prints it", key);
 }
 
-static void read_apply(struct schema_context *c, struct file_command *w)
+static void read_apply(struct schema_context *c, struct file_command *cmd)
 {
-    struct yaml_node one = *w->apply;
+    struct yaml_node value = *cmd->apply;
     struct service_file file = {0};
 
-    one.next = NULL;
-    if (one.kind == YAML_TEXT && one.text.len)
-        w->path = one.text;
-    else if (one.kind == YAML_MAP || one.count)
-        service_file_read_nodes(&file, one.kind == YAML_MAP ? &one : one.items, c->mem, c->errors);
+    value.next = NULL;
+    if (value.kind == YAML_TEXT && value.text.len)
+        cmd->path = value.text;
+    else if (value.kind == YAML_MAP || value.count)
+        service_file_read_nodes(&file, value.kind == YAML_MAP ? &value : value.items, c->mem,
+                                c->errors);
     else
-        spec_error(c->errors, one.at, "apply: write the path of a service file, or a service");
-    w->step.specs = file.specs;
-    w->step.specs_n = file.count;
+        spec_error(c->errors, value.at, "apply: write the path of a service file, or a service");
+    cmd->step.specs = file.specs;
+    cmd->step.specs_n = file.count;
 }
 
-bool batch_file_expect(struct batch_step *step, struct bytes text)
+bool batch_file_parse_expect(struct batch_step *step, struct bytes text)
 {
     step->expects = true;
     return bytes_equal_str(text, "none") || ulid_parse(&step->version, text) == 0;
 }
 
-static void read_command(struct schema_context *c, struct file_command *w)
+static void read_command(struct schema_context *c, struct file_command *cmd)
 {
-    if (w->node->kind != YAML_MAP) {
-        spec_error(c->errors, w->node->at,
+    if (cmd->node->kind != YAML_MAP) {
+        spec_error(c->errors, cmd->node->at,
                    "a command must be a map of keys, such as {scale: web, count: 3}");
         return;
     }
-    schema_read(c, &command_schema, w->node, w);
-    if (!find_verb(c, w))
+    schema_read(c, &command_schema, cmd->node, cmd);
+    if (!find_verb(c, cmd))
         return;
-    check_options(c, w);
-    read_id(c, w->node, "undo", w->undo, &w->change.command);
-    w->step = (struct batch_step){.name = w->name, .deadline_ms = w->deadline_ms};
-    if (w->expect.len && !batch_file_expect(&w->step, w->expect))
-        spec_error(c->errors, yaml_get(w->node, "expect")->at,
+    check_options(c, cmd);
+    read_id(c, cmd->node, "undo", cmd->undo, &cmd->change.command);
+    cmd->step = (struct batch_step){.name = cmd->name, .deadline_ms = cmd->deadline_ms};
+    if (cmd->expect.len && !batch_file_parse_expect(&cmd->step, cmd->expect))
+        spec_error(c->errors, yaml_get(cmd->node, "expect")->at,
                    "expect: write the version that `kith service NAME` prints, or none");
-    if (w->change.kind != COMMAND_KIND_APPLY)
-        w->step.change = &w->change;
-    else if (w->apply)
-        read_apply(c, w);
+    if (cmd->change.kind != COMMAND_KIND_APPLY)
+        cmd->step.change = &cmd->change;
+    else if (cmd->apply)
+        read_apply(c, cmd);
     else
-        spec_error(c->errors, w->node->at, "apply: write the path of a service file, or a service");
+        spec_error(c->errors, cmd->node->at,
+                   "apply: write the path of a service file, or a service");
 }
 
 /* ---- dependencies ---- */
 
 static void report_unknown_after(struct schema_context *c, const struct file_command *all,
-                                 uint32_t n, const struct file_command *w, struct bytes name)
+                                 uint32_t n, const struct file_command *cmd, struct bytes name)
 {
     const char **names = arena_array(c->mem, n, sizeof(*names));
 
     for (uint32_t k = 0; k < n; k++)
         names[k] = arena_str(c->mem, all[k].name);
-    const char *near = nearest(name, names, n);
+    const char *near = nearest_word(name, names, n);
 
-    spec_error(c->errors, yaml_get(w->node, "after")->at,
+    spec_error(c->errors, yaml_get(cmd->node, "after")->at,
                "after: no command has `name: " BYTES_FMT "`%s%s%s", BYTES_ARG(name),
                near && *near ? "; did you mean " : "", near ? near : "", near && *near ? "?" : "");
 }
 
 /* Each item of `after` is the name of a command in this batch, or the ID of a command outside it. */
 static void read_after(struct schema_context *c, const struct file_command *all, uint32_t n,
-                       const struct name_index *names, struct file_command *w)
+                       const struct name_index *names, struct file_command *cmd)
 {
-    struct bytes *after = arena_array(c->mem, w->after_n, sizeof(*after));
-    struct ulid *depends = arena_array(c->mem, w->after_n, sizeof(*depends));
+    struct bytes *after = arena_array(c->mem, cmd->after_n, sizeof(*after));
+    struct ulid *depends = arena_array(c->mem, cmd->after_n, sizeof(*depends));
 
-    w->step.after = after;
-    w->step.depends = depends;
-    w->before = arena_array(c->mem, w->after_n, sizeof(const struct file_command *));
-    if (w->name.len && name_index_find(names, w->name) != w)
-        spec_error(c->errors, w->node->at, "name: " BYTES_FMT " is used twice", BYTES_ARG(w->name));
-    for (uint32_t k = 0; k < w->after_n; k++) {
-        w->before[w->step.after_n] = name_index_find(names, w->after[k]);
-        if (w->before[w->step.after_n])
-            after[w->step.after_n++] = w->after[k];
-        else if (ulid_parse(&depends[w->step.depends_n], w->after[k]) == 0)
-            w->step.depends_n++;
+    cmd->step.after = after;
+    cmd->step.depends = depends;
+    cmd->deps = arena_array(c->mem, cmd->after_n, sizeof(const struct file_command *));
+    if (cmd->name.len && name_index_find(names, cmd->name) != cmd)
+        spec_error(c->errors, cmd->node->at, "name: " BYTES_FMT " is used twice",
+                   BYTES_ARG(cmd->name));
+    for (uint32_t k = 0; k < cmd->after_n; k++) {
+        cmd->deps[cmd->step.after_n] = name_index_find(names, cmd->after[k]);
+        if (cmd->deps[cmd->step.after_n])
+            after[cmd->step.after_n++] = cmd->after[k];
+        else if (ulid_parse(&depends[cmd->step.depends_n], cmd->after[k]) == 0)
+            cmd->step.depends_n++;
         else
-            report_unknown_after(c, all, n, w, w->after[k]);
+            report_unknown_after(c, all, n, cmd, cmd->after[k]);
     }
 }
 
 /* Returns the index of a dependency of `cmd` that is not yet in the sorted output, or n if there is none. */
 static uint32_t find_unsorted_dep(const struct file_command *all, uint32_t n,
-                                  const struct file_command *w)
+                                  const struct file_command *cmd)
 {
-    for (uint32_t k = 0; k < w->step.after_n; k++) {
-        if (!w->before[k]->sorted)
-            return (uint32_t)(w->before[k] - all);
+    for (uint32_t k = 0; k < cmd->step.after_n; k++) {
+        if (!cmd->deps[k]->sorted)
+            return (uint32_t)(cmd->deps[k] - all);
     }
     return n;
 }

@@ -30,6 +30,6 @@ struct batch_file {
 int batch_file_read(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors);
 
 /* Parses the service version that a step expects: a ULID, or `none`. Returns false for other text. */
-bool batch_file_expect(struct batch_step *step, struct bytes text);
+bool batch_file_parse_expect(struct batch_step *step, struct bytes text);
 
 #endif

@@ -67,17 +67,17 @@ DEFINE_LIST_READER(dns_forwards)
 static void read_host_name(struct schema_context *c, const struct schema_key *key,
                            const struct yaml_node *node, void *field)
 {
-    size_t clean = 0;
+    size_t valid_len = 0;
 
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
-    while (clean < node->text.len && node->text.data[clean] >= ' ' &&
-           node->text.data[clean] != 0x7f)
-        clean++;
+    while (valid_len < node->text.len && node->text.data[valid_len] >= ' ' &&
+           node->text.data[valid_len] != 0x7f)
+        valid_len++;
     if (!node->text.len || node->text.len > MEMBER_ROW_NAME_MAX)
         schema_refuse(c, key, node->at, "a host name must have 1 to %d bytes, not %zu",
                       MEMBER_ROW_NAME_MAX, node->text.len);
-    else if (clean < node->text.len)
+    else if (valid_len < node->text.len)
         schema_refuse(c, key, node->at, "a name cannot contain control characters");
     else
         *(struct bytes *)field = node->text;
@@ -119,7 +119,7 @@ static const struct schema_key keys[] = {
     {"profile", "profile: lan, or wan", SCHEMA_CHOICE, FIELD(profile), .choices = profiles},
     {"conflicts", "conflicts: 24h", SCHEMA_DURATION_US, FIELD(conflicts_us), .min = KITH_SEC,
      .max = 366 * 24 * KITH_HOUR},
-    {"horizon", "horizon: 30d", SCHEMA_DURATION_US, FIELD(horizon_us), .min = KITH_MIN,
+    {"horizon", "horizon: 30d", SCHEMA_DURATION_US, FIELD(forget_after_us), .min = KITH_MIN,
      .max = 366 * 24 * KITH_HOUR},
     {"vote-away", "vote-away: 15m", SCHEMA_DURATION_US, FIELD(vote_away_us), .min = 5 * KITH_SEC,
      .max = 366 * 24 * KITH_HOUR},
@@ -257,7 +257,7 @@ static void add_tag(struct schema_context *c, const struct schema_key *key, stru
 int config_apply_flag(struct config *ret, const char *name, struct bytes value, const char *wanted,
                       struct arena *mem, struct spec_errors *errors)
 {
-    struct schema_context c = {.mem = mem, .errors = errors, .prefix = "--", .wanted = wanted};
+    struct schema_context c = {.mem = mem, .errors = errors, .prefix = "--", .hint = wanted};
     struct yaml_node node = {.kind = YAML_TEXT, .text = value};
     const struct schema_key *key = find_key(name);
     uint32_t before = errors->count;

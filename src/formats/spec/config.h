@@ -91,7 +91,7 @@ struct config { /* unset keys are zero or empty */
     enum config_profile profile;
     enum config_history history;
     kith_time conflicts_us;    /* 0: not given */
-    kith_time horizon_us;      /* the key `horizon`; 0: not given */
+    kith_time forget_after_us; /* the key `horizon`; 0: not given */
     kith_time vote_away_us;    /* 0: not given */
     kith_time back_within_us;  /* 0: not given */
     uint64_t checkpoint_bytes; /* the key `fold`; 0: not given */

@@ -21,8 +21,8 @@ static void read_signed(struct schema_context *c, const struct schema_key *key,
     uint64_t magnitude;
 
     /* For signed keys, `min` is the magnitude of the lowest value. */
-    if (units_integer(bytes_of(node->text.data + negative, node->text.len - negative),
-                      &magnitude) ||
+    if (units_parse_uint(bytes_of(node->text.data + negative, node->text.len - negative),
+                         &magnitude) ||
         magnitude > (negative ? key->min : key->max))
         schema_refuse(c, key, node->at, "must be an integer from -%" PRIu64 " to %" PRIu64,
                       key->min, key->max);
@@ -157,7 +157,7 @@ void container_settings_check(struct schema_context *c, const struct service_spe
 {
     struct buf why = {0};
 
-    if (node && !c->errors->count && !container_rules_settings(spec, &why))
+    if (node && !c->errors->count && !container_rules_check(spec, &why))
         spec_error(c->errors, node->key_at, "container: %s", buf_cstr(&why));
     buf_deinit(&why);
 }
@@ -210,7 +210,7 @@ static void read_mount(struct schema_context *c, const struct schema_key *key,
         schema_refuse(c, key, node->at,
                       "a mount needs `at` and one of volume, slot, host, content, device and "
                       "secret, or must be {tmpfs: PATH}");
-    else if (c->errors->count == errors && !container_rules_mount(ret, &why))
+    else if (c->errors->count == errors && !container_rules_check_mount(ret, &why))
         schema_refuse(c, key, node->at, "%s", buf_cstr(&why));
     buf_deinit(&why);
 }

@@ -33,11 +33,11 @@ void spec_error(struct spec_errors *e, struct spec_at at, const char *format, ..
     vsnprintf(message, sizeof(message), format, args);
     va_end(args);
 
-    uint32_t place = e->count++;
+    uint32_t pos = e->count++;
 
-    for (; place > 0 && is_after(e->list[place - 1].at, at); place--)
-        e->list[place] = e->list[place - 1];
-    e->list[place] = (struct spec_error){.at = at, .what = arena_str(e->mem, bytes_str(message))};
+    for (; pos > 0 && is_after(e->list[pos - 1].at, at); pos--)
+        e->list[pos] = e->list[pos - 1];
+    e->list[pos] = (struct spec_error){.at = at, .message = arena_str(e->mem, bytes_str(message))};
 }
 
 /* Returns line `number` without its line ending, or empty if there is no such line. */
@@ -90,9 +90,9 @@ void spec_errors_print(const struct spec_errors *e, struct buf *out)
         struct spec_at at = e->list[i].at;
 
         if (at.line)
-            buf_printf(out, "%s:%u:%u: %s\n", e->file, at.line, at.column, e->list[i].what);
+            buf_printf(out, "%s:%u:%u: %s\n", e->file, at.line, at.column, e->list[i].message);
         else
-            buf_printf(out, "%s: %s\n", e->file, e->list[i].what);
+            buf_printf(out, "%s: %s\n", e->file, e->list[i].message);
         put_source(out, at.line ? find_line(e->text, at.line) : (struct bytes){0}, at);
     }
     if (e->dropped)

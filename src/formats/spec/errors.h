@@ -19,7 +19,7 @@ struct spec_at { /* both count from 1; line 0 means the whole text */
 
 struct spec_error {
     struct spec_at at;
-    const char *what;
+    const char *message;
 };
 
 struct spec_errors {

@@ -28,21 +28,21 @@ static void read_value(struct schema_context *c, const struct yaml_node *node, e
                        struct flag_value *ret)
 {
     if (node)
-        report_if_error(c, node, flag_text_value(node, kind, ret, c->mem));
+        report_if_error(c, node, flag_text_parse_value(node, kind, ret, c->mem));
 }
 
 static void read_percentage(struct schema_context *c, const struct schema_key *key,
                             const struct yaml_node *node, void *field)
 {
     (void)key;
-    report_if_error(c, node, flag_text_percent(node->text, field));
+    report_if_error(c, node, flag_text_parse_percent(node->text, field));
 }
 
 static void read_time(struct schema_context *c, const struct schema_key *key,
                       const struct yaml_node *node, void *field)
 {
     (void)key;
-    report_if_error(c, node, flag_text_time(node->text, field));
+    report_if_error(c, node, flag_text_parse_time(node->text, field));
 }
 
 /* ---- rules ---- */
@@ -92,7 +92,7 @@ static void refuse_empty_lists(struct schema_context *c, const struct yaml_node 
 static void read_rules(struct schema_context *c, const struct yaml_node *list,
                        struct flag_spec *spec)
 {
-    if (!list || !map_file_list(c, &rules_key, list))
+    if (!list || !map_file_check_list(c, &rules_key, list))
         return;
     struct flag_rule *rules = arena_array(c->mem, list->count, sizeof(*rules));
 
@@ -165,7 +165,7 @@ static void read_rollout(struct schema_context *c, const struct yaml_node *map,
 {
     struct flag_value *value = arena_alloc(c->mem, sizeof(*value));
 
-    spec->trial = flag_text_rollout(value);
+    spec->trial = flag_text_default_rollout(value);
     schema_read(c, &rollout_schema, map, &spec->trial);
     read_value(c, yaml_get(map, "value"), spec->kind, value);
 }
@@ -242,7 +242,7 @@ static void read_flag(struct schema_context *c, const struct yaml_node *item,
         return;
     spec->kind = flag_text_infer_kind(value);
     if (type)
-        report_if_error(c, type, flag_text_kind(type->text, &spec->kind));
+        report_if_error(c, type, flag_text_parse_kind(type->text, &spec->kind));
     read_value(c, value, spec->kind, &spec->value);
     read_rules(c, yaml_get(item, "rules"), spec);
     read_rollout_or_experiment(c, item, spec);
@@ -255,7 +255,7 @@ static void read_flags(struct schema_context *c, const struct schema_key *key,
 {
     struct put_flags *ret = field;
 
-    if (!map_file_list(c, key, node))
+    if (!map_file_check_list(c, key, node))
         return;
     struct flag_spec *flags = arena_array(c->mem, node->count, sizeof(*flags));
 
@@ -365,7 +365,7 @@ static void write_flag(struct buf *out, const struct flag_spec *spec)
     buf_str(out, spec->rules_n ? "\n    rules:\n" : "\n");
     for (uint32_t i = 0; i < spec->rules_n; i++)
         write_rule(out, spec, &spec->rules[i]);
-    if (flag_arms(spec))
+    if (flag_arm_count(spec))
         write_rollout_or_experiment(out, spec);
 }
 

@@ -15,7 +15,7 @@
 #define DATE_LEN   10u /* 2026-12-24 */
 #define MINUTE_LEN 16u /* 2026-12-24T18:00 */
 
-struct flag_trial flag_text_rollout(const struct flag_value *value)
+struct flag_trial flag_text_default_rollout(const struct flag_value *value)
 {
     static const uint32_t steps[] = {50000, 250000, 500000, 1000000};
 
@@ -23,11 +23,11 @@ struct flag_trial flag_text_rollout(const struct flag_value *value)
                                .values_n = 1,
                                .steps = steps,
                                .steps_n = sizeof(steps) / sizeof(steps[0]),
-                               .every_ms = FLAG_TEXT_EVERY_MS,
-                               .reports = FLAG_TEXT_REPORTS};
+                               .every_ms = FLAG_DEFAULT_STEP_MS,
+                               .reports = FLAG_DEFAULT_REPORTS};
 }
 
-const struct yaml_node *flag_text_node(const char *word, struct arena *mem)
+const struct yaml_node *flag_text_parse_arg(const char *word, struct arena *mem)
 {
     struct yaml_node *node = NULL;
     struct spec_errors errors;
@@ -48,11 +48,11 @@ const char *flag_text_syntax_error(const char *word, struct arena *mem)
     struct spec_errors errors;
 
     spec_errors_init(&errors, "value", bytes_str(word), mem);
-    return yaml_parse(&node, errors.text, mem, &errors) && errors.count ? errors.list[0].what
+    return yaml_parse(&node, errors.text, mem, &errors) && errors.count ? errors.list[0].message
                                                                         : NULL;
 }
 
-const char *flag_text_kind(struct bytes text, enum flag_kind *ret)
+const char *flag_text_parse_kind(struct bytes text, enum flag_kind *ret)
 {
     for (enum flag_kind kind = FLAG_KIND_BOOL; kind <= FLAG_KIND_OBJECT; kind++) {
         if (bytes_equal_str(text, flag_kind_name(kind))) {
@@ -160,14 +160,14 @@ static const char *read_object(const struct yaml_node *node, struct flag_value *
 
     if (node->kind != YAML_MAP && node->kind != YAML_LIST)
         return "the flag is of type object: write a map or a list, such as {\"limit\": 5}";
-    yaml_json(&json, node);
+    yaml_json_write(&json, node);
     ret->text = arena_bytes(mem, buf_bytes(&json));
     buf_deinit(&json);
     return NULL;
 }
 
-const char *flag_text_value(const struct yaml_node *node, enum flag_kind kind,
-                            struct flag_value *ret, struct arena *mem)
+const char *flag_text_parse_value(const struct yaml_node *node, enum flag_kind kind,
+                                  struct flag_value *ret, struct arena *mem)
 {
     *ret = (struct flag_value){0};
     if (kind == FLAG_KIND_STRING && node->kind != YAML_TEXT && !node->text.len)
@@ -182,9 +182,9 @@ const char *flag_text_value(const struct yaml_node *node, enum flag_kind kind,
 
 /* ---- conditions ---- */
 
-const char *flag_text_percent(struct bytes text, uint32_t *ret_ppm)
+const char *flag_text_parse_percent(struct bytes text, uint32_t *ret_ppm)
 {
-    if (units_percent_ppm(text, ret_ppm) || *ret_ppm == 0)
+    if (units_parse_percent(text, ret_ppm) || *ret_ppm == 0)
         return "a share must be above 0% and at most 100%, such as 5% or 0.1%";
     return NULL;
 }
@@ -195,10 +195,10 @@ static bool is_date(const char *text)
     struct civil date = {strtol(text, NULL, 10), (uint32_t)strtoul(text + 5, NULL, 10),
                          (uint32_t)strtoul(text + 8, NULL, 10)};
 
-    return civil_of(civil_days(date)).day == date.day;
+    return civil_from_days(civil_to_days(date)).day == date.day;
 }
 
-const char *flag_text_time(struct bytes text, int64_t *ret_ms)
+const char *flag_text_parse_time(struct bytes text, int64_t *ret_ms)
 {
     struct buf full = {0};
     size_t prefix_len = text.len >= MINUTE_LEN ? MINUTE_LEN : text.len;

@@ -45,7 +45,7 @@ static void read_steps(struct schema_context *c, const struct schema_key *key,
 {
     struct heal_flow *flow = field;
 
-    if (!map_file_list(c, key, node))
+    if (!map_file_check_list(c, key, node))
         return;
     struct heal_step *steps = arena_array(c->mem, node->count, sizeof(*steps));
 
@@ -157,7 +157,7 @@ static void read_flows(struct schema_context *c, const struct schema_key *key,
 {
     struct heal_flows *ret = field;
 
-    if (!map_file_list(c, key, node))
+    if (!map_file_check_list(c, key, node))
         return;
     struct heal_flow *flows = arena_array(c->mem, node->count, sizeof(*flows));
 

@@ -52,8 +52,8 @@ static bool read_amount(struct bytes text, struct resources *amount, bool factor
         struct bytes value = bytes_of(text.data + len, text.len > len ? text.len - len : 0);
         if (!bytes_starts(text, bytes_str(names[i])))
             continue;
-        return (factors || i == 0 ? units_millis(value, fields[i])
-                                  : units_size_bytes(value, fields[i])) == 0;
+        return (factors || i == 0 ? units_parse_millis(value, fields[i])
+                                  : units_parse_size(value, fields[i])) == 0;
     }
     return false;
 }
@@ -106,9 +106,9 @@ int host_shares_read(struct host_shares *ret, const struct config *c, struct are
             BYTES_ARG(c->overcommit));
         return 1;
     }
-    ret->cpu = factors.cpu_millis;
-    ret->memory = factors.memory_bytes;
-    ret->disk = factors.disk_bytes;
+    ret->cpu_factor = factors.cpu_millis;
+    ret->memory_factor = factors.memory_bytes;
+    ret->disk_factor = factors.disk_bytes;
     return 0;
 }
 
@@ -129,8 +129,9 @@ struct resources host_shares_apply(const struct host_shares *s, struct resources
     capacity->models = s->devices.models;
     capacity->models_n = s->devices.models_n;
     return (struct resources){
-        .cpu_millis = capacity->cpu_millis * s->cpu / FACTOR_ONE,
-        .memory_bytes = capacity->memory_bytes / FACTOR_ONE * s->memory,
-        .disk_bytes = subtract_reserve(disk_bytes, s->reserve.disk_bytes) / FACTOR_ONE * s->disk,
+        .cpu_millis = capacity->cpu_millis * s->cpu_factor / FACTOR_ONE,
+        .memory_bytes = capacity->memory_bytes / FACTOR_ONE * s->memory_factor,
+        .disk_bytes =
+            subtract_reserve(disk_bytes, s->reserve.disk_bytes) / FACTOR_ONE * s->disk_factor,
     };
 }

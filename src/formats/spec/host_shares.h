@@ -18,9 +18,9 @@
 struct host_shares {
     struct resources devices; /* only the device fields are set */
     struct resources reserve;
-    uint64_t cpu, memory,
+    uint64_t cpu_factor, memory_factor,
         /* Overcommit factors, in thousandths. If `disk_factor` is 0, disk requests are not counted. */
-        disk;
+        disk_factor;
 };
 
 /* Returns 0, or 1 with the error in *why. */

@@ -2,8 +2,8 @@
 
 #include "lib/base/name_index.h"
 
-int map_file_read(const struct schema *schema, const char *begin, void *ret, struct bytes text,
-                  struct arena *mem, struct spec_errors *errors)
+int map_file_read(const struct schema *schema, const char *not_map_error, void *ret,
+                  struct bytes text, struct arena *mem, struct spec_errors *errors)
 {
     struct schema_context c = {.mem = mem, .errors = errors, .prefix = ""};
     struct yaml_node *document;
@@ -12,7 +12,7 @@ int map_file_read(const struct schema *schema, const char *begin, void *ret, str
     if (result)
         return result;
     if (!document || document->kind != YAML_MAP)
-        spec_error(errors, document ? document->at : (struct spec_at){0}, "%s", begin);
+        spec_error(errors, document ? document->at : (struct spec_at){0}, "%s", not_map_error);
     else if (document->next)
         spec_error(errors, document->next->at,
                    "only one YAML document is allowed: remove the --- before this one");
@@ -31,8 +31,8 @@ static void check_unique_name(struct schema_context *c, const struct schema_key 
                    BYTES_ARG(name->text));
 }
 
-bool map_file_list(struct schema_context *c, const struct schema_key *key,
-                   const struct yaml_node *node)
+bool map_file_check_list(struct schema_context *c, const struct schema_key *key,
+                         const struct yaml_node *node)
 {
     struct name_index names = {0};
 

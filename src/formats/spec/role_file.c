@@ -163,7 +163,7 @@ static void write_rule(struct buf *out, const struct access_rule *rule)
         buf_str(out, "  - {deny: ");
     else
         buf_printf(out, "  - {may: %s, on: ", access_right_name(rule->may));
-    write_text(out, "", wire_text_make(&mem, buf_bytes(&on), 4 * on.len), "}\n");
+    write_text(out, "", wire_text_sanitize(&mem, buf_bytes(&on), 4 * on.len), "}\n");
     buf_deinit(&on);
     arena_deinit(&mem);
 }

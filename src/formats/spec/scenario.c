@@ -88,7 +88,7 @@ static bool read_range(struct bytes text, uint64_t *ret_first, uint64_t *ret_las
             break;
         }
     }
-    return !units_integer(low, ret_first) && !units_integer(high, ret_last) &&
+    return !units_parse_uint(low, ret_first) && !units_parse_uint(high, ret_last) &&
            *ret_first <= *ret_last;
 }
 
@@ -125,7 +125,7 @@ static void read_peers(struct schema_context *c, const struct schema_key *key,
     if (peers->all)
         return;
     if (is_percentage(node)) {
-        if (units_percent_ppm(node->text, &peers->share_ppm) || peers->share_ppm == 0)
+        if (units_parse_percent(node->text, &peers->share_ppm) || peers->share_ppm == 0)
             schema_refuse(c, key, node->at, "\"" BYTES_FMT "\" is not a percentage of the peers",
                           BYTES_ARG(node->text));
         return;
@@ -179,11 +179,11 @@ static int read_value(struct bytes text, unsigned params, int64_t *ret)
     int problem;
 
     if (params & PERCENTAGE) {
-        problem = units_percent_ppm(text, &ppm);
+        problem = units_parse_percent(text, &ppm);
         *ret = ppm;
         return problem;
     }
-    problem = units_duration_us(bytes_of(text.data + negative, text.len - negative), ret);
+    problem = units_parse_duration_us(bytes_of(text.data + negative, text.len - negative), ret);
     if (negative && !problem)
         *ret = -*ret;
     return problem;

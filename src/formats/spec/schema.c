@@ -32,7 +32,7 @@ void schema_refuse(struct schema_context *c, const struct schema_key *key, struc
     vsnprintf(what, sizeof(what), format, args);
     va_end(args);
     spec_error(c->errors, at, "%s%s: %s; write %s", c->prefix, key->name, what,
-               c->wanted ? c->wanted : key->example);
+               c->hint ? c->hint : key->example);
 }
 
 bool schema_expect(struct schema_context *c, const struct schema_key *key,
@@ -211,7 +211,7 @@ static void read_u32(struct schema_context *c, const struct schema_key *key,
 {
     uint64_t value;
 
-    if (!parse_number(c, key, node, units_integer, &value))
+    if (!parse_number(c, key, node, units_parse_uint, &value))
         return;
     if (value > UINT32_MAX)
         refuse_bounds(c, key, node);
@@ -224,14 +224,14 @@ static void read_u64(struct schema_context *c, const struct schema_key *key,
 {
     uint64_t value;
 
-    if (parse_number(c, key, node, units_integer, &value))
+    if (parse_number(c, key, node, units_parse_uint, &value))
         *(uint64_t *)ret = value;
 }
 
 static int parse_ms(struct bytes text, uint64_t *ret)
 {
     int64_t us;
-    int problem = units_duration_us(text, &us);
+    int problem = units_parse_duration_us(text, &us);
 
     if (problem)
         return problem;
@@ -244,7 +244,7 @@ static int parse_ms(struct bytes text, uint64_t *ret)
 static int parse_us(struct bytes text, uint64_t *ret)
 {
     int64_t us = 0;
-    int problem = units_duration_us(text, &us);
+    int problem = units_parse_duration_us(text, &us);
 
     *ret = (uint64_t)us;
     return problem;
@@ -273,7 +273,7 @@ static void read_size(struct schema_context *c, const struct schema_key *key,
 {
     uint64_t value;
 
-    if (parse_number(c, key, node, units_size_bytes, &value))
+    if (parse_number(c, key, node, units_parse_size, &value))
         *(uint64_t *)ret = value;
 }
 
@@ -282,7 +282,7 @@ static void read_millis(struct schema_context *c, const struct schema_key *key,
 {
     uint64_t value;
 
-    if (parse_number(c, key, node, units_millis, &value))
+    if (parse_number(c, key, node, units_parse_millis, &value))
         *(uint64_t *)ret = value;
 }
 
@@ -443,14 +443,14 @@ static void refuse_unknown(struct schema_context *c, const struct schema *schema
         buf_printf(&list, "%s%s", count ? ", " : "", schema->keys[i].name);
         names[count++] = schema->keys[i].name;
     }
-    const char *near = nearest(node->key, names, count);
+    const char *suggestion = nearest_word(node->key, names, count);
 
-    if (near)
+    if (suggestion)
         spec_error(c->errors, node->key_at, "unknown key %s%.*s; did you mean %s?", schema->prefix,
-                   QUOTE(node->key), near);
+                   QUOTE(node->key), suggestion);
     else
         spec_error(c->errors, node->key_at, "unknown key %s%.*s; %s has: %s", schema->prefix,
-                   QUOTE(node->key), schema->what, buf_cstr(&list));
+                   QUOTE(node->key), schema->noun, buf_cstr(&list));
     buf_deinit(&list);
 }
 

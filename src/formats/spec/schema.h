@@ -33,7 +33,7 @@ struct schema_context {
     struct arena *mem; /* owns the results, including the strings from yaml_parse() */
     struct spec_errors *errors;
     const char *prefix; /* key prefix of the current map, set by schema_read() */
-    const char *wanted; /* the form that errors suggest; NULL: the key's example */
+    const char *hint;   /* the form that errors suggest; NULL: the key's example */
 };
 
 struct schema_choice {
@@ -63,7 +63,7 @@ struct schema_key {
 };
 
 struct schema {
-    const char *what;   /* name in error messages: "a service" */
+    const char *noun;   /* name in error messages: "a service" */
     const char *prefix; /* key prefix in error messages: "check.", or "" */
     const struct schema_key *keys;
     size_t count;

@@ -49,7 +49,7 @@ static void check_slot(struct schema_context *c, const struct service_spec *spec
     if (!in_file)
         spec_error(c->errors, at, "${slot." BYTES_FMT "} is available only in `files`",
                    BYTES_ARG(arg));
-    else if (!variable_slot(arg, &number, &port) || !has_port(spec, port))
+    else if (!variable_parse_slot(arg, &number, &port) || !has_port(spec, port))
         spec_error(c->errors, at,
                    "${slot." BYTES_FMT
                    "}: write ${slot.0.NAME}, with a port that is declared under ports",
@@ -186,7 +186,7 @@ static void infer_data_kind(struct service_spec *spec, const struct yaml_node *d
         (uses_data_variable(run ? yaml_get(run, "exec") : NULL) ||
          uses_data_variable(yaml_get(document, "env")) ||
          hook_uses_data(document, "before_start") || hook_uses_data(document, "before_stop") ||
-         file_keys_have_data(spec) || container_has_data(&spec->container)))
+         file_keys_uses_data_dir(spec) || container_has_data(&spec->container)))
         spec->data = DATA_KIND_STATE;
 }
 
@@ -302,15 +302,15 @@ void service_check(struct schema_context *c, struct service_spec *spec,
                    const struct yaml_node *document)
 {
     const struct yaml_node *run = yaml_get(document, "run");
-    const struct yaml_node *before = yaml_get(document, "before_start"),
-                           *after = yaml_get(document, "before_stop");
+    const struct yaml_node *pre_start = yaml_get(document, "before_start"),
+                           *pre_stop = yaml_get(document, "before_stop");
     const struct yaml_node *backup = yaml_get(document, "backup"),
                            *dump = backup ? yaml_get(backup, "before") : NULL;
 
     container_check(c, spec, document);
     check_program(c, run, "run");
-    check_program(c, before, "before_start");
-    check_program(c, after, "before_stop");
+    check_program(c, pre_start, "before_start");
+    check_program(c, pre_stop, "before_stop");
     check_program(c, dump, "backup.before");
     check_env(c, document);
     secret_keys_check(c, document);
@@ -323,8 +323,8 @@ void service_check(struct schema_context *c, struct service_spec *spec,
     check_list_variables(c, spec, run, "function");
     check_list_variables(c, spec, run, "args");
     check_list_variables(c, spec, run, "hosts");
-    check_list_variables(c, spec, before, "exec");
-    check_list_variables(c, spec, after, "exec");
+    check_list_variables(c, spec, pre_start, "exec");
+    check_list_variables(c, spec, pre_stop, "exec");
     check_list_variables(c, spec, dump, "exec");
     check_list_variables(c, spec, document, "env");
     check_files(c, spec, document);
@@ -335,7 +335,7 @@ void service_check(struct schema_context *c, struct service_spec *spec,
     place_keys_check(c, spec, document);
     scale_check(c, spec, document);
     peering_keys_check(c, spec, document);
-    functions_check(c, spec, document);
+    functions_finalize(c, spec, document);
     check_config_rules(c, spec, document);
     check_size(c, spec, document);
 }

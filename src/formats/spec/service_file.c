@@ -62,7 +62,7 @@ static void read_document(struct file *f, const struct yaml_node *document)
         return;
     }
     schema_read(f->c, &service_schema, document, spec);
-    stack_keys_complete(f->c, spec, document);
+    stack_keys_expand_names(f->c, spec, document);
     service_check(f->c, spec, document);
     if (!spec->name.len)
         return;
@@ -101,7 +101,7 @@ static void add_needs(struct file *f, uint32_t from)
     if (!needs)
         return;
     for (const struct yaml_node *item = needs->items; item; item = item->next) {
-        struct yaml_node name = edge_keys_name(needs, item);
+        struct yaml_node name = edge_keys_get_name(needs, item);
         uint32_t to = find_service(f, name.text);
         struct ulid to_id = index_to_id(to);
 
@@ -124,7 +124,7 @@ static bool reaches_cycle(const struct file *f, uint32_t from, uint8_t *visits)
 
     visits[from] = ON_PATH;
     for (const struct yaml_node *item = needs ? needs->items : NULL; item; item = item->next) {
-        if (reaches_cycle(f, find_service(f, edge_keys_name(needs, item).text), visits))
+        if (reaches_cycle(f, find_service(f, edge_keys_get_name(needs, item).text), visits))
             return true;
     }
     visits[from] = NO_CYCLE;

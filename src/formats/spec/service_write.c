@@ -70,20 +70,20 @@ struct flow_map {
 };
 
 /* Writes the name of an entry, and opens the map for the first entry. Returns the buffer for the value. */
-static struct buf *add_key(struct flow_map *l, const char *name)
+static struct buf *add_key(struct flow_map *map, const char *name)
 {
-    if (l->begun)
-        buf_printf(l->out, ", %s: ", name);
+    if (map->begun)
+        buf_printf(map->out, ", %s: ", name);
     else
-        buf_printf(l->out, "%s: {%s: ", l->key, name);
-    l->begun = true;
-    return l->out;
+        buf_printf(map->out, "%s: {%s: ", map->key, name);
+    map->begun = true;
+    return map->out;
 }
 
-static void end_map(const struct flow_map *l)
+static void end_map(const struct flow_map *map)
 {
-    if (l->begun)
-        buf_str(l->out, "}\n");
+    if (map->begun)
+        buf_str(map->out, "}\n");
 }
 
 static void write_pairs(struct buf *out, const char *key, const struct pair *pairs, uint32_t n)
@@ -112,7 +112,7 @@ static void write_names(struct buf *out, const char *key, const struct bytes *na
 
 static void write_ports(struct buf *out, const struct service_spec *s)
 {
-    struct flow_map l = {out, "ports", false};
+    struct flow_map map = {out, "ports", false};
 
     for (uint32_t i = 0; i < s->ports_n; i++) {
         char name[PORT_SPEC_NAME_MAX + 1];
@@ -120,43 +120,43 @@ static void write_ports(struct buf *out, const struct service_spec *s)
         memcpy(name, s->ports[i].name.data, s->ports[i].name.len);
         name[s->ports[i].name.len] = '\0';
         if (s->ports[i].inside && s->ports[i].port)
-            buf_printf(add_key(&l, name), "{port: %u, inside: %u}", s->ports[i].port,
+            buf_printf(add_key(&map, name), "{port: %u, inside: %u}", s->ports[i].port,
                        s->ports[i].inside);
         else if (s->ports[i].inside)
-            buf_printf(add_key(&l, name), "{inside: %u}", s->ports[i].inside);
+            buf_printf(add_key(&map, name), "{inside: %u}", s->ports[i].inside);
         else if (s->ports[i].port)
-            buf_printf(add_key(&l, name), "%u", s->ports[i].port);
+            buf_printf(add_key(&map, name), "%u", s->ports[i].port);
         else
-            buf_str(add_key(&l, name), "auto");
+            buf_str(add_key(&map, name), "auto");
     }
-    end_map(&l);
+    end_map(&map);
 }
 
 static void write_run(struct buf *out, const struct service_spec *s)
 {
     const struct container_spec *container = &s->container;
-    struct flow_map l = {out, "run", false};
+    struct flow_map map = {out, "run", false};
 
     if (container->image.len)
-        yaml_write(add_key(&l, "image"), container->image);
+        yaml_write(add_key(&map, "image"), container->image);
     uint32_t program_index = functions_program_index(s);
 
     if (s->argv_n || !container->image.len)
-        print_texts(add_key(&l, program_index          ? "function"
-                                : container->arguments ? "args"
-                                                       : "exec"),
+        print_texts(add_key(&map, program_index          ? "function"
+                                  : container->arguments ? "args"
+                                                         : "exec"),
                     s->argv + program_index, s->argv_n - program_index);
     if (container->workdir.len)
-        yaml_write(add_key(&l, "workdir"), container->workdir);
+        yaml_write(add_key(&map, "workdir"), container->workdir);
     for (uint32_t i = 0; i < container->hosts_n; i++) {
-        buf_str(i ? out : add_key(&l, "hosts"), i ? ", " : "{");
+        buf_str(i ? out : add_key(&map, "hosts"), i ? ", " : "{");
         yaml_write(out, container->hosts[i].key);
         buf_str(out, ": ");
         yaml_write(out, container->hosts[i].value);
     }
     if (container->hosts_n)
         buf_byte(out, '}');
-    end_map(&l);
+    end_map(&map);
 }
 
 static void write_volumes(struct buf *out, const struct container_spec *container)
@@ -180,35 +180,35 @@ static void write_check(struct buf *out, const char *key, const struct check_spe
                         struct check_spec defaults)
 {
     const struct check_spec *d = &defaults;
-    struct flow_map l = {out, key, false};
+    struct flow_map map = {out, key, false};
 
     switch (c ? c->kind : CHECK_KIND_NONE) {
     case CHECK_KIND_NONE:
         return;
     case CHECK_KIND_HTTP:
-        yaml_write(add_key(&l, "http"), c->path);
-        yaml_write(add_key(&l, "port"), c->port);
+        yaml_write(add_key(&map, "http"), c->path);
+        yaml_write(add_key(&map, "port"), c->port);
         break;
     case CHECK_KIND_TCP:
-        yaml_write(add_key(&l, "tcp"), c->port);
+        yaml_write(add_key(&map, "tcp"), c->port);
         break;
     case CHECK_KIND_EXEC:
-        print_texts(add_key(&l, "exec"), c->argv, c->argv_n);
+        print_texts(add_key(&map, "exec"), c->argv, c->argv_n);
         break;
     }
     if (c->every_ms != d->every_ms)
-        print_ms(add_key(&l, "every"), c->every_ms);
+        print_ms(add_key(&map, "every"), c->every_ms);
     if (c->timeout_ms != d->timeout_ms)
-        print_ms(add_key(&l, "timeout"), c->timeout_ms);
+        print_ms(add_key(&map, "timeout"), c->timeout_ms);
     if (c->fail != d->fail)
-        buf_printf(add_key(&l, "fail"), "%u", c->fail);
+        buf_printf(add_key(&map, "fail"), "%u", c->fail);
     if (c->pass != d->pass)
-        buf_printf(add_key(&l, "pass"), "%u", c->pass);
+        buf_printf(add_key(&map, "pass"), "%u", c->pass);
     if (c->start_period_ms)
-        print_ms(add_key(&l, "start_period"), c->start_period_ms);
+        print_ms(add_key(&map, "start_period"), c->start_period_ms);
     if (c->start_every_ms)
-        print_ms(add_key(&l, "start_every"), c->start_every_ms);
-    end_map(&l);
+        print_ms(add_key(&map, "start_every"), c->start_every_ms);
+    end_map(&map);
 }
 
 static void write_resources(struct buf *out, const struct service_spec *s)
@@ -216,16 +216,16 @@ static void write_resources(struct buf *out, const struct service_spec *s)
     const struct resources *r = &s->resources;
     const struct usage_limits *u = &s->limits;
     struct buf limits = {0};
-    struct flow_map l = {out, "resources", false}, inner = {&limits, "limits", false};
+    struct flow_map map = {out, "resources", false}, inner = {&limits, "limits", false};
 
     if (r->cpu_millis)
-        print_millis(add_key(&l, "cpu"), r->cpu_millis);
+        print_millis(add_key(&map, "cpu"), r->cpu_millis);
     if (r->memory_bytes)
-        units_print_size(add_key(&l, "memory"), r->memory_bytes);
+        units_print_size(add_key(&map, "memory"), r->memory_bytes);
     if (r->disk_bytes)
-        units_print_size(add_key(&l, "disk"), r->disk_bytes);
+        units_print_size(add_key(&map, "disk"), r->disk_bytes);
     if (r->devices) {
-        add_key(&l, "devices");
+        add_key(&map, "devices");
         buf_printf(out, "{" BYTES_FMT ": ", BYTES_ARG(r->device));
         print_millis(out, r->devices);
         if (r->models_n) {
@@ -245,19 +245,19 @@ static void write_resources(struct buf *out, const struct service_spec *s)
     if (u->numa_nodes)
         buf_printf(add_key(&inner, "numa"), "%u", u->numa_nodes);
     if (inner.begun) /* skip the inner map's key, which add_key() writes */
-        buf_printf(add_key(&l, "limits"), "%s}", buf_cstr(&limits) + strlen("limits: "));
-    end_map(&l);
+        buf_printf(add_key(&map, "limits"), "%s}", buf_cstr(&limits) + strlen("limits: "));
+    end_map(&map);
     buf_deinit(&limits);
 }
 
 static void write_restart(struct buf *out, const struct restart_policy *r)
 {
     const struct restart_policy *d = &service_defaults.restart;
-    struct flow_map l = {out, "restart", false};
+    struct flow_map map = {out, "restart", false};
 
     if (r->backoff_ms_n != d->backoff_ms_n ||
         memcmp(r->backoff_ms, d->backoff_ms, r->backoff_ms_n * sizeof(*r->backoff_ms)) != 0) {
-        struct buf *list = add_key(&l, "backoff");
+        struct buf *list = add_key(&map, "backoff");
 
         for (uint32_t i = 0; i < r->backoff_ms_n; i++) {
             buf_str(list, i ? ", " : "[");
@@ -266,66 +266,66 @@ static void write_restart(struct buf *out, const struct restart_policy *r)
         buf_str(list, r->backoff_ms_n ? "]" : "[]");
     }
     if (r->max != d->max)
-        buf_printf(add_key(&l, "max"), "%u", r->max);
+        buf_printf(add_key(&map, "max"), "%u", r->max);
     if (r->per_ms != d->per_ms)
-        print_ms(add_key(&l, "per"), r->per_ms);
+        print_ms(add_key(&map, "per"), r->per_ms);
     if (r->unhealthy_ms)
-        print_ms(add_key(&l, "unhealthy"), r->unhealthy_ms);
-    end_map(&l);
+        print_ms(add_key(&map, "unhealthy"), r->unhealthy_ms);
+    end_map(&map);
 }
 
 static void write_stop(struct buf *out, const struct stop_policy *s)
 {
     const struct stop_policy *d = &service_defaults.stop;
-    struct flow_map l = {out, "stop", false};
+    struct flow_map map = {out, "stop", false};
 
     if (s->signal != d->signal)
-        signals_print(add_key(&l, "signal"), s->signal);
+        signals_print(add_key(&map, "signal"), s->signal);
     if (s->grace_ms != d->grace_ms)
-        print_ms(add_key(&l, "grace"), s->grace_ms);
+        print_ms(add_key(&map, "grace"), s->grace_ms);
     if (s->after_ms)
-        print_ms_or_off(add_key(&l, "after"), s->after_ms);
-    end_map(&l);
+        print_ms_or_off(add_key(&map, "after"), s->after_ms);
+    end_map(&map);
 }
 
 static void write_hook(struct buf *out, const char *key, const struct hook_spec *h)
 {
-    struct flow_map l = {out, key, false};
+    struct flow_map map = {out, key, false};
 
     if (!h->argv_n)
         return;
-    print_texts(add_key(&l, "exec"), h->argv, h->argv_n);
+    print_texts(add_key(&map, "exec"), h->argv, h->argv_n);
     if (h->timeout_ms)
-        print_ms(add_key(&l, "timeout"), h->timeout_ms);
-    end_map(&l);
+        print_ms(add_key(&map, "timeout"), h->timeout_ms);
+    end_map(&map);
 }
 
 static void write_job(struct buf *out, const struct job_spec *j)
 {
-    struct flow_map l = {out, "job", false};
+    struct flow_map map = {out, "job", false};
 
     switch (j->kind) {
     case JOB_KIND_CRON:
-        yaml_write(add_key(&l, "cron"), j->cron);
+        yaml_write(add_key(&map, "cron"), j->cron);
         if (j->zone.len)
-            yaml_write(add_key(&l, "zone"), j->zone);
+            yaml_write(add_key(&map, "zone"), j->zone);
         break;
     case JOB_KIND_EVERY:
-        print_ms(add_key(&l, "every"), j->every_ms);
+        print_ms(add_key(&map, "every"), j->every_ms);
         break;
     default:
         if (j->timeout_ms || j->missed == MISSED_SKIP || j->overlap == OVERLAP_QUEUE)
-            buf_str(add_key(&l, "when"), j->kind == JOB_KIND_ONCE ? "once" : "manual");
+            buf_str(add_key(&map, "when"), j->kind == JOB_KIND_ONCE ? "once" : "manual");
         else
             buf_str(out, j->kind == JOB_KIND_ONCE ? "job: once\n" : "job: manual\n");
     }
-    if (l.begun && j->missed == MISSED_SKIP)
-        buf_str(add_key(&l, "missed"), "skip");
-    if (l.begun && j->overlap == OVERLAP_QUEUE)
-        buf_str(add_key(&l, "overlap"), "queue");
-    if (l.begun && j->timeout_ms)
-        print_ms(add_key(&l, "timeout"), j->timeout_ms);
-    end_map(&l);
+    if (map.begun && j->missed == MISSED_SKIP)
+        buf_str(add_key(&map, "missed"), "skip");
+    if (map.begun && j->overlap == OVERLAP_QUEUE)
+        buf_str(add_key(&map, "overlap"), "queue");
+    if (map.begun && j->timeout_ms)
+        print_ms(add_key(&map, "timeout"), j->timeout_ms);
+    end_map(&map);
 }
 
 static void write_exits(struct buf *out, const struct service_spec *s)
@@ -338,7 +338,7 @@ static void write_exits(struct buf *out, const struct service_spec *s)
 
 static void write_reload(struct buf *out, const struct file_spec *f)
 {
-    struct flow_map l = {out, "    reload", false};
+    struct flow_map map = {out, "    reload", false};
 
     if (f->signal) {
         buf_str(out, "    reload: ");
@@ -347,10 +347,10 @@ static void write_reload(struct buf *out, const struct file_spec *f)
     }
     if (!f->command.argv_n)
         return;
-    print_texts(add_key(&l, "exec"), f->command.argv, f->command.argv_n);
+    print_texts(add_key(&map, "exec"), f->command.argv, f->command.argv_n);
     if (f->command.timeout_ms)
-        print_ms(add_key(&l, "timeout"), f->command.timeout_ms);
-    end_map(&l);
+        print_ms(add_key(&map, "timeout"), f->command.timeout_ms);
+    end_map(&map);
 }
 
 static void write_files(struct buf *out, const struct service_spec *s)
@@ -406,26 +406,26 @@ static void write_times(struct buf *out, const struct service_spec *s)
 
 static void write_logs(struct buf *out, const struct logs_spec *s)
 {
-    struct flow_map l = {out, "logs", false};
+    struct flow_map map = {out, "logs", false};
 
     if (s->size_bytes)
-        units_print_size(add_key(&l, "size"), s->size_bytes);
+        units_print_size(add_key(&map, "size"), s->size_bytes);
     if (s->age_us)
-        print_ms(add_key(&l, "age"), (uint64_t)s->age_us / 1000);
+        print_ms(add_key(&map, "age"), (uint64_t)s->age_us / 1000);
     if (s->local)
-        buf_str(add_key(&l, "ship"), "false");
-    end_map(&l);
+        buf_str(add_key(&map, "ship"), "false");
+    end_map(&map);
 }
 
 static void write_sla(struct buf *out, const struct sla_spec *s)
 {
-    struct flow_map l = {out, "sla", false};
+    struct flow_map map = {out, "sla", false};
 
     if (s->available_ppm)
-        units_print_percent(add_key(&l, "available"), s->available_ppm);
+        units_print_percent(add_key(&map, "available"), s->available_ppm);
     if (s->latency_p95_ms)
-        print_ms(add_key(&l, "latency_p95"), s->latency_p95_ms);
-    end_map(&l);
+        print_ms(add_key(&map, "latency_p95"), s->latency_p95_ms);
+    end_map(&map);
 }
 
 static void write_backup(struct buf *out, const struct backup_spec *b)

@@ -50,17 +50,17 @@ static uint8_t parse_realtime(struct bytes rest, bool from_first)
 {
     uint64_t offset = 0;
 
-    if (rest.len && (!skip_prefix(&rest, from_first ? "+" : "-") || units_integer(rest, &offset) ||
-                     offset > REALTIME_LAST - REALTIME_FIRST))
+    if (rest.len && (!skip_prefix(&rest, from_first ? "+" : "-") ||
+                     units_parse_uint(rest, &offset) || offset > REALTIME_LAST - REALTIME_FIRST))
         return 0;
     return (uint8_t)(from_first ? REALTIME_FIRST + offset : REALTIME_LAST - offset);
 }
 
-uint8_t signals_number(struct bytes name)
+uint8_t signals_parse(struct bytes name)
 {
     uint64_t number;
 
-    if (units_integer(name, &number) == 0)
+    if (units_parse_uint(name, &number) == 0)
         return validate_number(number);
     (void)skip_prefix(&name, "SIG");
     if (skip_prefix(&name, "RTMIN"))

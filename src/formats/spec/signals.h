@@ -7,7 +7,7 @@
     "TERM, INT, QUIT, HUP, USR1, USR2, KILL and the other signals that a program can handle"
 
 /* Parses a name (case-insensitive, SIG optional), a number, or a form like RTMIN+3. Returns 0 for an unknown signal. */
-uint8_t signals_number(struct bytes name);
+uint8_t signals_parse(struct bytes name);
 void signals_print(struct buf *out, uint8_t number); /* 0 is TERM */
 
 #endif

@@ -125,7 +125,7 @@ static int parse_quantity(struct bytes text, const struct unit *units, uint64_t 
     return 0;
 }
 
-int units_integer(struct bytes text, uint64_t *ret)
+int units_parse_uint(struct bytes text, uint64_t *ret)
 {
     uint64_t value = 0;
     int result = consume_integer(&text, &value);
@@ -138,7 +138,7 @@ int units_integer(struct bytes text, uint64_t *ret)
     return 0;
 }
 
-int units_duration_us(struct bytes text, int64_t *ret)
+int units_parse_duration_us(struct bytes text, int64_t *ret)
 {
     static const struct unit units[] = {
         {"us", 1},
@@ -179,7 +179,7 @@ int units_duration_us(struct bytes text, int64_t *ret)
     return 0;
 }
 
-int units_size_bytes(struct bytes text, uint64_t *ret)
+int units_parse_size(struct bytes text, uint64_t *ret)
 {
     static const struct unit units[] = {
         {"B", 1},
@@ -201,7 +201,7 @@ int units_size_bytes(struct bytes text, uint64_t *ret)
     return parse_quantity(text, units, ret);
 }
 
-int units_millis(struct bytes text, uint64_t *ret)
+int units_parse_millis(struct bytes text, uint64_t *ret)
 {
     uint64_t millis = 0;
     int result = consume_millis(&text, &millis);
@@ -219,7 +219,7 @@ int units_millis(struct bytes text, uint64_t *ret)
     return 0;
 }
 
-int units_percent_ppm(struct bytes text, uint32_t *ret)
+int units_parse_percent(struct bytes text, uint32_t *ret)
 {
     static const struct unit percent[] = {{"%", 10000}, {NULL, 0}};
     uint64_t ppm;

@@ -43,7 +43,7 @@ static void print_scalar(struct buf *out, const struct yaml_node *node)
         json_quote(out, node->text, JSON_STYLE_MINIMAL);
 }
 
-void yaml_json(struct buf *out, const struct yaml_node *node)
+void yaml_json_write(struct buf *out, const struct yaml_node *node)
 {
     if (node->kind == YAML_NULL) {
         buf_str(out, "null");
@@ -59,7 +59,7 @@ void yaml_json(struct buf *out, const struct yaml_node *node)
             json_quote(out, item->key, JSON_STYLE_MINIMAL);
             buf_str(out, ": ");
         }
-        yaml_json(out, item);
+        yaml_json_write(out, item);
         buf_str(out, item->next ? ", " : "");
     }
     buf_byte(out, node->kind == YAML_MAP ? '}' : ']');

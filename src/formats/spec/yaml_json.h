@@ -7,6 +7,6 @@
 #include "formats/spec/yaml.h"
 #include "lib/base/buf.h"
 
-void yaml_json(struct buf *out, const struct yaml_node *node);
+void yaml_json_write(struct buf *out, const struct yaml_node *node);
 
 #endif

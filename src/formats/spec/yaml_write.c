@@ -34,7 +34,7 @@ void yaml_write(struct buf *out, struct bytes text)
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i];
         uint32_t control = 0;
-        size_t len = controls_at(text, i, &control);
+        size_t len = controls_length_at(text, i, &control);
 
         if (c == '"' || c == '\\')
             buf_printf(out, "\\%c", c);
@@ -59,7 +59,7 @@ static bool fits_literal_block(struct bytes text)
         (text.data[text.len - 1] == '\n' && text.data[text.len - 2] == '\n'))
         return false;
     for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] != '\n' && controls_at(text, i, &control))
+        if (text.data[i] != '\n' && controls_length_at(text, i, &control))
             return false;
         has_newline = has_newline || text.data[i] == '\n';
     }

@@ -9,7 +9,7 @@
 static json_t *buf_into_json(struct buf *raw)
 {
     struct arena mem = {0};
-    struct bytes text = wire_text_make(&mem, buf_bytes(raw), 4 * raw->len);
+    struct bytes text = wire_text_sanitize(&mem, buf_bytes(raw), 4 * raw->len);
     json_t *json = json_stringn(text.len ? (const char *)text.data : "", text.len);
 
     arena_deinit(&mem);

@@ -65,7 +65,7 @@ static json_t *buf_into_json(struct buf *text)
     return ret;
 }
 
-static json_t *flow_when(const void *item)
+static json_t *format_flow_condition(const void *item)
 {
     const struct heal_flow *f = item;
     struct buf text = {0};
@@ -80,7 +80,7 @@ static json_t *flow_when(const void *item)
 }
 
 /* "restart 60s, move 60s" */
-static json_t *flow_steps(const void *item)
+static json_t *format_flow_steps(const void *item)
 {
     const struct heal_flow *f = item;
     struct buf text = {0};
@@ -96,7 +96,7 @@ static json_t *flow_steps(const void *item)
     return buf_into_json(&text);
 }
 
-static json_t *flow_budget(const void *item)
+static json_t *format_flow_budget(const void *item)
 {
     const struct heal_flow *f = item;
     struct buf text = {0};
@@ -123,8 +123,8 @@ COLUMNS(heal, heal_info);
 static const struct column heal_flow_items[] = {
     {.name = "name", .title = "FLOW", .field = "name"},
     {.name = "off", .title = "OFF", .field = "off"},
-    {.name = "when", .title = "WHEN", .as = COLUMN_COMPUTED, .make = flow_when},
-    {.name = "steps", .title = "STEPS", .as = COLUMN_COMPUTED, .make = flow_steps},
-    {.name = "budget", .title = "BUDGET", .as = COLUMN_COMPUTED, .make = flow_budget},
+    {.name = "when", .title = "WHEN", .as = COLUMN_COMPUTED, .make = format_flow_condition},
+    {.name = "steps", .title = "STEPS", .as = COLUMN_COMPUTED, .make = format_flow_steps},
+    {.name = "budget", .title = "BUDGET", .as = COLUMN_COMPUTED, .make = format_flow_budget},
 };
 COLUMNS(heal_flow, heal_flow);

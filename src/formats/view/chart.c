@@ -36,7 +36,7 @@ static uint64_t round_for_display(uint64_t thousandths, enum figure_unit unit)
     return (thousandths + step / 2) / step * step;
 }
 
-void chart_metric(struct buf *out, enum figure_unit unit, uint64_t value)
+void chart_print_value(struct buf *out, enum figure_unit unit, uint64_t value)
 {
     static const char *const suffixes[] = {[FIGURE_UNIT_COUNT] = "",
                                            [FIGURE_UNIT_PERCENT] = " %",
@@ -48,7 +48,7 @@ void chart_metric(struct buf *out, enum figure_unit unit, uint64_t value)
         buf_str(out, unit == FIGURE_UNIT_BYTES ? "" : "/s");
         return;
     }
-    view_metric(out, unit, round_for_display(value, unit));
+    view_print_metric(out, unit, round_for_display(value, unit));
     if ((size_t)unit < sizeof(suffixes) / sizeof(suffixes[0]))
         buf_str(out, suffixes[unit]);
 }
@@ -63,44 +63,44 @@ struct series_summary { /* summary of one series */
 /* Samples are stored as value + 1, and 0 means no sample. */
 static struct series_summary summarize_series(const struct history_values_series *s)
 {
-    struct series_summary r = {0};
+    struct series_summary summary = {0};
 
     for (uint32_t i = 0; i < s->values_n; i++) {
         if (!s->values[i])
             continue;
-        r.last = s->values[i] - 1;
-        r.largest = r.last > r.largest ? r.last : r.largest;
-        r.sum += r.last;
-        r.n++;
+        summary.last = s->values[i] - 1;
+        summary.largest = summary.last > summary.largest ? summary.last : summary.largest;
+        summary.sum += summary.last;
+        summary.n++;
     }
-    return r;
+    return summary;
 }
 
 static void print_title(struct buf *out, const struct history_values_series *s,
-                        const struct series_summary *r, bool ahead)
+                        const struct series_summary *summary, bool is_forecast)
 {
     safe_line(out, s->series);
-    if (r->n == 0) {
+    if (summary->n == 0) {
         buf_str(out, "  no data in this period\n");
         return;
     }
-    buf_str(out, ahead ? "  in the next 2 days" : "  now ");
-    if (!ahead)
-        chart_metric(out, s->unit, r->last);
+    buf_str(out, is_forecast ? "  in the next 2 days" : "  now ");
+    if (!is_forecast)
+        chart_print_value(out, s->unit, summary->last);
     buf_str(out, ", mean ");
-    chart_metric(out, s->unit, r->sum / r->n);
+    chart_print_value(out, s->unit, summary->sum / summary->n);
     buf_str(out, ", largest ");
-    chart_metric(out, s->unit, r->largest);
+    chart_print_value(out, s->unit, summary->largest);
     buf_byte(out, '\n');
 }
 
-static void print_y_label(struct buf *out, enum figure_unit unit, uint64_t value, bool shown)
+static void print_y_label(struct buf *out, enum figure_unit unit, uint64_t value, bool visible)
 {
     struct buf text = {0};
 
-    if (shown)
-        chart_metric(&text, unit, value);
-    buf_printf(out, "%*s ", CHART_LABEL - 1, buf_cstr(&text));
+    if (visible)
+        chart_print_value(&text, unit, value);
+    buf_printf(out, "%*s ", CHART_LABEL_WIDTH - 1, buf_cstr(&text));
     buf_deinit(&text);
 }
 
@@ -162,7 +162,7 @@ static void draw_time_axis(struct buf *out, const struct history_values *h, unsi
     print_time(&from, h->from_ms, days);
     print_time(&to, to_ms, days);
     buf_str(&to, " UTC");
-    buf_printf(out, "%*s%-*s%s\n", CHART_LABEL, "",
+    buf_printf(out, "%*s%-*s%s\n", CHART_LABEL_WIDTH, "",
                (int)(width > to.len ? width - to.len : from.len + 1), buf_cstr(&from),
                buf_cstr(&to));
     buf_deinit(&from);
@@ -170,39 +170,39 @@ static void draw_time_axis(struct buf *out, const struct history_values *h, unsi
 }
 
 static void draw_charts(struct buf *out, const struct history_values *h, unsigned columns,
-                        bool blocks, bool ahead)
+                        bool blocks, bool is_forecast)
 {
-    unsigned width =
-        columns > CHART_LABEL + CHART_MIN_WIDTH ? columns - CHART_LABEL - 1 : CHART_MIN_WIDTH;
+    unsigned width = columns > CHART_LABEL_WIDTH + CHART_MIN_WIDTH ? columns - CHART_LABEL_WIDTH - 1
+                                                                   : CHART_MIN_WIDTH;
 
     for (uint32_t i = 0; i < h->series_n; i++) {
         const struct history_values_series *s = &h->series[i];
-        struct series_summary r = summarize_series(s);
+        struct series_summary summary = summarize_series(s);
 
-        print_title(out, s, &r, ahead);
-        for (unsigned line = CHART_HEIGHT; r.n > 0 && line-- > 0;)
-            draw_line(out, s, r.largest ? r.largest : 1, line, width, blocks);
-        if (r.n > 0)
+        print_title(out, s, &summary, is_forecast);
+        for (unsigned line = CHART_HEIGHT; summary.n > 0 && line-- > 0;)
+            draw_line(out, s, summary.largest ? summary.largest : 1, line, width, blocks);
+        if (summary.n > 0)
             draw_time_axis(out, h, width);
         if (!forecast_is_empty(s->forecast))
-            forecast_line(out, s->unit, s->forecast);
+            forecast_print_summary(out, s->unit, s->forecast);
     }
 }
 
 void chart_draw(struct buf *out, const struct history_values *h, unsigned columns, bool blocks)
 {
-    draw_charts(out, h, columns, blocks, /* ahead= */ false);
+    draw_charts(out, h, columns, blocks, /* is_forecast= */ false);
 }
 
 void chart_draw_forecast(struct buf *out, const struct history_values *h, unsigned columns,
                          bool blocks)
 {
-    draw_charts(out, h, columns, blocks, /* ahead= */ true);
+    draw_charts(out, h, columns, blocks, /* is_forecast= */ true);
 }
 
 /* ---- as a table ---- */
 
-void chart_table(struct buf *out, const struct history_values *h)
+void chart_print_table(struct buf *out, const struct history_values *h)
 {
     buf_printf(out, "%-20s", "TIME");
     for (uint32_t i = 0; i < h->series_n; i++) {
@@ -223,7 +223,7 @@ void chart_table(struct buf *out, const struct history_values *h)
             struct buf value = {0};
 
             if (step < s->values_n && s->values[step])
-                chart_metric(&value, s->unit, s->values[step] - 1);
+                chart_print_value(&value, s->unit, s->values[step] - 1);
             buf_printf(out, "  %*s", (int)safe_width(s->series),
                        value.len ? buf_cstr(&value) : "-");
             buf_deinit(&value);

@@ -6,13 +6,13 @@
 #include "core/wire/gen/history.h"
 #include "lib/base/buf.h"
 
-#define CHART_HEIGHT    6  /* lines per series */
-#define CHART_LABEL     12 /* width of the y-axis labels */
-#define CHART_MIN_WIDTH 20
+#define CHART_HEIGHT      6  /* lines per series */
+#define CHART_LABEL_WIDTH 12 /* width of the y-axis labels */
+#define CHART_MIN_WIDTH   20
 
 /* Prints a value with its unit: 12.5 %, 1.5 GiB, 3 ms. `value` is in thousandths, except for byte units. "Figure" is
  * the wire name for a metric. */
-void chart_metric(struct buf *out, enum figure_unit unit, uint64_t value);
+void chart_print_value(struct buf *out, enum figure_unit unit, uint64_t value);
 
 /* Draws each series, scaled from 0 to its maximum, followed by its forecast if it has one. `columns` is the
  * terminal's width. `blocks` selects Unicode block characters instead of ASCII. */
@@ -22,6 +22,6 @@ void chart_draw_forecast(struct buf *out, const struct history_values *h, unsign
                          bool blocks);
 
 /* Prints a row for each time step that has a sample. */
-void chart_table(struct buf *out, const struct history_values *h);
+void chart_print_table(struct buf *out, const struct history_values *h);
 
 #endif

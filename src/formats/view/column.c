@@ -82,7 +82,7 @@ static json_t *from_list(const struct wire_field *f, const void *item, const str
 
     for (uint32_t i = 0; i < list.n; i++) {
         const void *p = list.items + i * f->item_size;
-        json_array_append_new(array, rows != NULL ? columns_object(rows, p) : from_value(f, p));
+        json_array_append_new(array, rows != NULL ? columns_to_json(rows, p) : from_value(f, p));
     }
     return array;
 }
@@ -151,7 +151,7 @@ static json_t *from_struct(const struct wire_struct *type, const void *v)
 
 /* ---- columns ---- */
 
-const struct wire_field *column_field(const struct wire_struct *type, const char *name)
+const struct wire_field *column_find_field(const struct wire_struct *type, const char *name)
 {
     uint32_t i = 0;
 
@@ -172,7 +172,7 @@ json_t *column_value(const struct column *c, const struct wire_struct *type, con
 
     if (c->as == COLUMN_COMPUTED)
         return c->make(item);
-    const struct wire_field *f = column_field(type, c->field);
+    const struct wire_field *f = column_find_field(type, c->field);
     const void *p = wire_field_at(f, item);
     switch (c->as) {
     case COLUMN_TIME:
@@ -193,7 +193,7 @@ json_t *column_value(const struct column *c, const struct wire_struct *type, con
     }
 }
 
-json_t *columns_object(const struct columns *c, const void *item)
+json_t *columns_to_json(const struct columns *c, const void *item)
 {
     json_t *object = json_object();
 
@@ -209,7 +209,7 @@ json_t *columns_object(const struct columns *c, const void *item)
 
 /* ---- cells ---- */
 
-static void cell_number(struct buf *out, const json_t *value)
+static void print_number(struct buf *out, const json_t *value)
 {
     if (json_is_integer(value))
         buf_printf(out, "%" JSON_INTEGER_FORMAT, json_integer_value(value));
@@ -217,16 +217,16 @@ static void cell_number(struct buf *out, const json_t *value)
         buf_printf(out, "%.3f", json_real_value(value));
 }
 
-static void cell_list(struct buf *out, const json_t *value)
+static void print_list(struct buf *out, const json_t *value)
 {
     for (size_t i = 0; i < json_array_size(value); i++) {
         if (i > 0)
             buf_byte(out, ',');
-        column_cell(out, json_array_get(value, i));
+        column_print_cell(out, json_array_get(value, i));
     }
 }
 
-static void cell_object(struct buf *out, const json_t *value)
+static void print_object(struct buf *out, const json_t *value)
 {
     const char *key;
     json_t *v;
@@ -239,11 +239,11 @@ static void cell_object(struct buf *out, const json_t *value)
         first = false;
         safe_line(out, bytes_str(key));
         buf_byte(out, '=');
-        column_cell(out, v);
+        column_print_cell(out, v);
     }
 }
 
-void column_cell(struct buf *out, const json_t *value)
+void column_print_cell(struct buf *out, const json_t *value)
 {
     size_t before = out->len;
 
@@ -252,13 +252,13 @@ void column_cell(struct buf *out, const json_t *value)
     else if (json_is_string(value))
         safe_line(out, bytes_of(json_string_value(value), json_string_length(value)));
     else if (json_is_number(value))
-        cell_number(out, value);
+        print_number(out, value);
     else if (json_is_boolean(value))
         buf_str(out, json_is_true(value) ? "yes" : "no");
     else if (json_is_array(value))
-        cell_list(out, value);
+        print_list(out, value);
     else if (json_is_object(value))
-        cell_object(out, value);
+        print_object(out, value);
     if (out->len == before)
         buf_byte(out, '-');
 }

@@ -57,12 +57,12 @@ json_t *column_text_or_id(struct bytes text, const struct ulid *id);
 json_t *column_value(const struct column *c, const struct wire_struct *type, const void *item);
 
 /* Returns a new reference to the whole item as an object, in column order. */
-json_t *columns_object(const struct columns *c, const void *item);
+json_t *columns_to_json(const struct columns *c, const void *item);
 
 /* Finds a struct's field by name. Asserts that it exists. */
-const struct wire_field *column_field(const struct wire_struct *type, const char *name);
+const struct wire_field *column_find_field(const struct wire_struct *type, const char *name);
 
 /* Formats a table cell: strings escaped for a terminal, "-" for an empty value, lists as a,b and objects as k=v,k=v. */
-void column_cell(struct buf *out, const json_t *value);
+void column_print_cell(struct buf *out, const json_t *value);
 
 #endif

@@ -8,8 +8,8 @@
 #include "formats/view/safe.h"
 #include "lib/jsonschema/json_exact.h"
 
-#define VALUE_SHOWN 40u /* bytes of a value in a summary */
-#define NAMES_SHOWN 5u
+#define SUMMARY_VALUE_MAX 40u /* bytes of a value in a summary */
+#define SUMMARY_NAMES_MAX 5u
 
 static json_t *bytes_to_json(struct bytes text)
 {
@@ -37,7 +37,7 @@ static json_t *typed_json(enum flag_kind kind, struct bytes text)
     return value ? value : bytes_to_json(text);
 }
 
-json_t *flag_fields_choice(struct bytes name, const struct flag_choice *choice, struct bytes text)
+json_t *flag_choice_to_json(struct bytes name, const struct flag_choice *choice, struct bytes text)
 {
     static const char *const reasons[] = {[FLAG_REASON_STATIC] = "STATIC",
                                           [FLAG_REASON_DEFAULT] = "DEFAULT",
@@ -58,12 +58,12 @@ json_t *flag_fields_choice(struct bytes name, const struct flag_choice *choice, 
 
 static void describe_value(struct buf *out, const struct flag_value *value)
 {
-    struct bytes shown = wire_text_clip(value->text, VALUE_SHOWN);
+    struct bytes clipped = wire_text_clip(value->text, SUMMARY_VALUE_MAX);
 
-    buf_printf(out, BYTES_FMT "%s", BYTES_ARG(shown),
-               !shown.len                    ? "\"\""
-               : shown.len < value->text.len ? "..."
-                                             : "");
+    buf_printf(out, BYTES_FMT "%s", BYTES_ARG(clipped),
+               !clipped.len                    ? "\"\""
+               : clipped.len < value->text.len ? "..."
+                                               : "");
 }
 
 /* An arm is the group of users that gets one value in a rollout or experiment. Arm 0 is the baseline. */
@@ -85,7 +85,7 @@ static void describe_next_step(struct buf *out, const struct flag_info *f)
     if (f->progress.step + 1 >= t->steps_n)
         return;
     buf_printf(out, "; %g %% follow ", ppm_to_percent(t->steps[f->progress.step + 1]));
-    if (flag_guard(&arm, &baseline, &regression) != FLAG_VERDICT_FINE)
+    if (flag_guard_compare(&arm, &baseline, &regression) != FLAG_VERDICT_FINE)
         buf_printf(out, "unless it proves significant that %s", buf_cstr(&regression));
     else if (arm.requests < t->reports)
         buf_printf(out, "once %u of their requests are reported (%llu so far)", t->reports,
@@ -100,7 +100,8 @@ static void describe_split(struct buf *out, const struct flag_info *f, bool next
 {
     const struct flag_trial *t = &f->spec.trial;
 
-    if (f->progress.phase == FLAG_PHASE_NONE || !t->values_n || f->arms_n != flag_arms(&f->spec))
+    if (f->progress.phase == FLAG_PHASE_NONE || !t->values_n ||
+        f->arms_n != flag_arm_count(&f->spec))
         return;
     if (f->progress.phase == FLAG_PHASE_WITHDRAWN) {
         buf_printf(out, "withdrawn: " BYTES_FMT, BYTES_ARG(f->progress.why));
@@ -118,10 +119,10 @@ static void describe_split(struct buf *out, const struct flag_info *f, bool next
 
 static void describe_names(struct buf *out, const char *what, const struct bytes *names, uint32_t n)
 {
-    for (uint32_t i = 0; i < n && i < NAMES_SHOWN; i++)
+    for (uint32_t i = 0; i < n && i < SUMMARY_NAMES_MAX; i++)
         buf_printf(out, "%s" BYTES_FMT, i ? ", " : what, BYTES_ARG(names[i]));
-    if (n > NAMES_SHOWN)
-        buf_printf(out, " and %u more", n - NAMES_SHOWN);
+    if (n > SUMMARY_NAMES_MAX)
+        buf_printf(out, " and %u more", n - SUMMARY_NAMES_MAX);
 }
 
 static void describe_rule(struct buf *out, const struct flag_rule *r)
@@ -146,7 +147,7 @@ static void describe_score(struct buf *out, const struct flag_info *f, uint32_t 
                (unsigned long long)f->arms[i].scores);
     if (i == 0)
         return;
-    if (!flag_outcome(&f->arms[i], &f->arms[0], &o)) {
+    if (!flag_outcome_compare(&f->arms[i], &f->arms[0], &o)) {
         buf_str(out, ", too few for a comparison");
         return;
     }
@@ -202,8 +203,8 @@ void flag_fields_show(struct buf *out, const struct flag_info *info)
     }
     describe_split(&text, info, /* next= */ true);
     show_line(out, flag_is_experiment(spec) ? "experiment" : "roll-out", &text);
-    for (uint32_t i = 0;
-         info->progress.phase != FLAG_PHASE_COMPLETE && i < info->arms_n && i < flag_arms(spec);
+    for (uint32_t i = 0; info->progress.phase != FLAG_PHASE_COMPLETE && i < info->arms_n &&
+                         i < flag_arm_count(spec);
          i++) {
         describe_arm(&text, info, i);
         show_line(out, i ? "" : "reported", &text);
@@ -300,7 +301,7 @@ static json_t *arm_to_json(const struct flag_info *f, uint32_t i)
 {
     struct flag_tally t = tally_arm(&f->arms[i]);
     struct flag_outcome o = {0};
-    bool compared = i > 0 && flag_outcome(&f->arms[i], &f->arms[0], &o);
+    bool compared = i > 0 && flag_outcome_compare(&f->arms[i], &f->arms[0], &o);
 
     return json_pack("{s:o, s:I, s:I, s:o?, s:o?, s:I, s:o?, s:o?}", "value",
                      typed_json(f->spec.kind, flag_arm_value(&f->spec, i)->text), "requests",
@@ -323,7 +324,7 @@ static json_t *make_split(const void *item)
     json_t *arms = json_array();
     uint32_t ppm = p->phase == FLAG_PHASE_WITHDRAWN ? 0 : flag_step_ppm(&f->spec, p->step);
 
-    for (uint32_t i = 0; i < f->arms_n && i < flag_arms(&f->spec); i++)
+    for (uint32_t i = 0; i < f->arms_n && i < flag_arm_count(&f->spec); i++)
         json_array_append_new(arms, arm_to_json(f, i));
     return json_pack("{s:s, s:s, s:f, s:o?, s:o, s:o}", "kind",
                      flag_is_experiment(&f->spec) ? "experiment" : "rollout", "state",

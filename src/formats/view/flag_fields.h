@@ -8,7 +8,7 @@
 extern const struct columns flag_columns;
 
 /* Returns a new reference to an evaluation result in OpenFeature's form: key, value, reason and variant. */
-json_t *flag_fields_choice(struct bytes name, const struct flag_choice *choice, struct bytes text);
+json_t *flag_choice_to_json(struct bytes name, const struct flag_choice *choice, struct bytes text);
 
 /* Prints all details of one flag as text. */
 void flag_fields_show(struct buf *out, const struct flag_info *info);

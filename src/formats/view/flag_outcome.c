@@ -17,8 +17,8 @@ static double variance_of_mean(const struct flag_arm *arm)
     return fmax(0, (double)((squares - sum * sum / n) / (n - 1) / n / 1e6L));
 }
 
-bool flag_outcome(const struct flag_arm *arm, const struct flag_arm *baseline,
-                  struct flag_outcome *ret)
+bool flag_outcome_compare(const struct flag_arm *arm, const struct flag_arm *baseline,
+                          struct flag_outcome *ret)
 {
     if (arm->scores < FLAG_OUTCOME_MIN_SCORES || baseline->scores < FLAG_OUTCOME_MIN_SCORES)
         return false;

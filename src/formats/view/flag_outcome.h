@@ -16,7 +16,7 @@ struct flag_outcome {
 
 double flag_outcome_mean(const struct flag_arm *arm); /* requires arm->scores > 0 */
 /* Compares `arm` with `baseline`. Returns false if either has too few scores, or all scores are equal. */
-bool flag_outcome(const struct flag_arm *arm, const struct flag_arm *baseline,
-                  struct flag_outcome *ret);
+bool flag_outcome_compare(const struct flag_arm *arm, const struct flag_arm *baseline,
+                          struct flag_outcome *ret);
 
 #endif

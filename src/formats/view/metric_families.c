@@ -152,132 +152,132 @@ struct point_collector {
     int64_t started_ms;
 };
 
-static void begin_object(struct point_collector *g, const char *label, struct bytes name,
+static void begin_object(struct point_collector *pc, const char *label, struct bytes name,
                          struct bytes stack)
 {
-    g->next = (struct metric_point){.labels = {{label, name}, {"stack", stack}},
-                                    .since_ms = g->started_ms};
+    pc->next = (struct metric_point){.labels = {{label, name}, {"stack", stack}},
+                                     .since_ms = pc->started_ms};
 }
 
-static void set_last_label(struct point_collector *g, const char *label, struct bytes value)
+static void set_last_label(struct point_collector *pc, const char *label, struct bytes value)
 {
-    g->next.labels[METRIC_LABELS_MAX - 1] = (struct metric_label){label, value};
+    pc->next.labels[METRIC_LABELS_MAX - 1] = (struct metric_label){label, value};
 }
 
-static void add_point(struct point_collector *g, enum family_id id, uint64_t value)
+static void add_point(struct point_collector *pc, enum family_id id, uint64_t value)
 {
-    g->next.value = value;
-    buf_append(&g->points[id], &g->next, sizeof(g->next));
+    pc->next.value = value;
+    buf_append(&pc->points[id], &pc->next, sizeof(pc->next));
 }
 
 /* For values where 0 means absent: these get no point. */
-static void add_unless_zero(struct point_collector *g, enum family_id id, uint64_t value)
+static void add_unless_zero(struct point_collector *pc, enum family_id id, uint64_t value)
 {
     if (value)
-        add_point(g, id, value);
+        add_point(pc, id, value);
 }
 
-static void add_service(struct point_collector *g, const struct service_metrics *s)
+static void add_service(struct point_collector *pc, const struct service_metrics *s)
 {
-    begin_object(g, "service", s->service, s->stack);
-    add_point(g, SERVICE_DESIRED, s->desired);
-    add_point(g, SERVICE_RUNNING, s->running);
-    add_point(g, SERVICE_HEALTHY, s->healthy);
-    add_point(g, SERVICE_COMPLETED, s->completed);
+    begin_object(pc, "service", s->service, s->stack);
+    add_point(pc, SERVICE_DESIRED, s->desired);
+    add_point(pc, SERVICE_RUNNING, s->running);
+    add_point(pc, SERVICE_HEALTHY, s->healthy);
+    add_point(pc, SERVICE_COMPLETED, s->completed);
 }
 
-static void add_instance(struct point_collector *g, const struct instance_metrics *i)
+static void add_instance(struct point_collector *pc, const struct instance_metrics *i)
 {
-    begin_object(g, "service", i->service, i->stack);
-    set_last_label(g, "slot", i->slot);
-    g->next.since_ms = i->created_ms;
-    add_point(g, INSTANCE_HEALTHY, i->healthy);
-    add_unless_zero(g, INSTANCE_START, (uint64_t)i->started_ms);
-    add_point(g, INSTANCE_RESTARTS, i->restarts);
-    add_unless_zero(g, INSTANCE_LIMIT, i->memory_limit_bytes);
+    begin_object(pc, "service", i->service, i->stack);
+    set_last_label(pc, "slot", i->slot);
+    pc->next.since_ms = i->created_ms;
+    add_point(pc, INSTANCE_HEALTHY, i->healthy);
+    add_unless_zero(pc, INSTANCE_START, (uint64_t)i->started_ms);
+    add_point(pc, INSTANCE_RESTARTS, i->restarts);
+    add_unless_zero(pc, INSTANCE_LIMIT, i->memory_limit_bytes);
     if (!i->measured)
         return;
-    g->next.since_ms = i->created_ms > g->started_ms ? i->created_ms : g->started_ms;
-    add_point(g, INSTANCE_CPU, i->cpu_us);
-    add_unless_zero(g, INSTANCE_MEMORY, i->memory_bytes);
+    pc->next.since_ms = i->created_ms > pc->started_ms ? i->created_ms : pc->started_ms;
+    add_point(pc, INSTANCE_CPU, i->cpu_us);
+    add_unless_zero(pc, INSTANCE_MEMORY, i->memory_bytes);
 }
 
-static void add_mesh(struct point_collector *g, const struct mesh_metrics *m)
+static void add_mesh(struct point_collector *pc, const struct mesh_metrics *m)
 {
-    begin_object(g, "service", m->service, m->stack);
-    add_point(g, MESH_ENDPOINTS, m->endpoints);
-    add_point(g, MESH_EJECTED, m->ejected);
+    begin_object(pc, "service", m->service, m->stack);
+    add_point(pc, MESH_ENDPOINTS, m->endpoints);
+    add_point(pc, MESH_EJECTED, m->ejected);
 }
 
-static void add_traffic(struct point_collector *g, const struct mesh_traffic *t)
+static void add_traffic(struct point_collector *pc, const struct mesh_traffic *t)
 {
     static const char *const classes[MESH_TRAFFIC_RESPONSES_MAX_ITEMS] = {"none", "1xx", "2xx",
                                                                           "3xx",  "4xx", "5xx"};
 
-    begin_object(g, "service", t->service, t->stack);
-    add_point(g, t->ingress ? INGRESS_ERRORS : MESH_ERRORS, t->errors);
-    add_point(g, t->ingress ? INGRESS_RETRIES : MESH_RETRIES, t->retries);
-    add_unless_zero(g, MESH_UNLOGGED, t->unlogged);
-    g->next.buckets = t->buckets;
+    begin_object(pc, "service", t->service, t->stack);
+    add_point(pc, t->ingress ? INGRESS_ERRORS : MESH_ERRORS, t->errors);
+    add_point(pc, t->ingress ? INGRESS_RETRIES : MESH_RETRIES, t->retries);
+    add_unless_zero(pc, MESH_UNLOGGED, t->unlogged);
+    pc->next.buckets = t->buckets;
     if (t->buckets_n == LATENCY_BUCKETS)
-        add_point(g, t->ingress ? INGRESS_DURATION : MESH_DURATION, t->sum_us);
-    g->next.buckets = NULL;
+        add_point(pc, t->ingress ? INGRESS_DURATION : MESH_DURATION, t->sum_us);
+    pc->next.buckets = NULL;
     for (uint32_t i = 0; i < t->responses_n; i++) {
-        set_last_label(g, "class", bytes_str(classes[i]));
-        add_unless_zero(g, t->ingress ? INGRESS_REQUESTS : MESH_REQUESTS, t->responses[i]);
+        set_last_label(pc, "class", bytes_str(classes[i]));
+        add_unless_zero(pc, t->ingress ? INGRESS_REQUESTS : MESH_REQUESTS, t->responses[i]);
     }
 }
 
-static void add_job(struct point_collector *g, const struct job_metrics *j)
+static void add_job(struct point_collector *pc, const struct job_metrics *j)
 {
-    begin_object(g, "service", j->service, j->stack);
-    add_point(g, JOB_ACTIVE, j->active);
-    add_unless_zero(g, JOB_SUCCESS, (uint64_t)j->succeeded_ms);
-    add_unless_zero(g, JOB_NEXT, (uint64_t)j->next_ms);
+    begin_object(pc, "service", j->service, j->stack);
+    add_point(pc, JOB_ACTIVE, j->active);
+    add_unless_zero(pc, JOB_SUCCESS, (uint64_t)j->succeeded_ms);
+    add_unless_zero(pc, JOB_NEXT, (uint64_t)j->next_ms);
     if (!j->finished)
         return;
-    add_point(g, JOB_FAILED, j->failed);
-    add_point(g, JOB_DURATION, j->duration_ms);
+    add_point(pc, JOB_FAILED, j->failed);
+    add_point(pc, JOB_DURATION, j->duration_ms);
 }
 
-static void add_volume(struct point_collector *g, const struct volume_metrics *v)
+static void add_volume(struct point_collector *pc, const struct volume_metrics *v)
 {
     uint32_t live = 0;
 
-    begin_object(g, "volume", v->name, v->stack);
-    add_unless_zero(g, VOLUME_SIZE, v->bytes);
-    add_point(g, VOLUME_AVAILABLE, v->available);
+    begin_object(pc, "volume", v->name, v->stack);
+    add_unless_zero(pc, VOLUME_SIZE, v->bytes);
+    add_point(pc, VOLUME_AVAILABLE, v->available);
     /* These series were released without the label `stack`. */
-    begin_object(g, "volume", v->name, (struct bytes){0});
+    begin_object(pc, "volume", v->name, (struct bytes){0});
     for (uint32_t i = 0; i < v->copies_n; i++)
         live += v->copies[i].up && v->copies[i].time_ms;
     if (v->copies_wanted) {
-        add_point(g, VOLUME_WANTED, v->copies_wanted);
-        add_point(g, VOLUME_COPIES, live);
+        add_point(pc, VOLUME_WANTED, v->copies_wanted);
+        add_point(pc, VOLUME_COPIES, live);
     }
     for (uint32_t i = 0; i < v->copies_n; i++) {
-        set_last_label(g, "host", v->copies[i].host);
+        set_last_label(pc, "host", v->copies[i].host);
         if (v->copies[i].time_ms)
-            add_point(g, VOLUME_AGE, v->copies[i].age_ms);
+            add_point(pc, VOLUME_AGE, v->copies[i].age_ms);
     }
 }
 
-static void add_backup(struct point_collector *g, const struct backup_metrics *b)
+static void add_backup(struct point_collector *pc, const struct backup_metrics *b)
 {
-    begin_object(g, "service", b->service, (struct bytes){0});
+    begin_object(pc, "service", b->service, (struct bytes){0});
     if (b->complete)
-        add_point(g, BACKUP_AGE, b->age_ms);
+        add_point(pc, BACKUP_AGE, b->age_ms);
 }
 
-static void add_certificate(struct point_collector *g, const struct certificate_metrics *c)
+static void add_certificate(struct point_collector *pc, const struct certificate_metrics *c)
 {
-    begin_object(g, "service", c->service, c->stack);
-    set_last_label(g, "name", c->name);
-    add_unless_zero(g, CERTIFICATE_EXPIRY, (uint64_t)c->expires_ms);
-    add_point(g, CERTIFICATE_FAILING, c->failing);
+    begin_object(pc, "service", c->service, c->stack);
+    set_last_label(pc, "name", c->name);
+    add_unless_zero(pc, CERTIFICATE_EXPIRY, (uint64_t)c->expires_ms);
+    add_point(pc, CERTIFICATE_FAILING, c->failing);
 }
 
-static void add_queue(struct point_collector *g, const struct queue_metrics *q)
+static void add_queue(struct point_collector *pc, const struct queue_metrics *q)
 {
     static const struct {
         const char *metric;
@@ -290,62 +290,62 @@ static void add_queue(struct point_collector *g, const struct queue_metrics *q)
         {"bytes", STREAM_SIZE, true},
     };
 
-    begin_object(g, q->stream ? "stream" : "queue", q->name, (struct bytes){0});
+    begin_object(pc, q->stream ? "stream" : "queue", q->name, (struct bytes){0});
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         if (known[i].stream == q->stream && bytes_equal_str(q->metric, known[i].metric))
-            add_point(g, known[i].id, q->value);
+            add_point(pc, known[i].id, q->value);
     }
 }
 
-static void add_export(struct point_collector *g, const struct export_status *e)
+static void add_export(struct point_collector *pc, const struct export_status *e)
 {
-    begin_object(g, "sink", bytes_str(telemetry_sink_name(e->sink)), (struct bytes){0});
-    add_point(g, EXPORT_SENT, e->sent);
-    add_point(g, EXPORT_DROPPED, e->dropped);
-    add_point(g, EXPORT_FAILING, e->failing_ms != 0);
+    begin_object(pc, "sink", bytes_str(telemetry_sink_name(e->sink)), (struct bytes){0});
+    add_point(pc, EXPORT_SENT, e->sent);
+    add_point(pc, EXPORT_DROPPED, e->dropped);
+    add_point(pc, EXPORT_FAILING, e->failing_ms != 0);
 }
 
-static void collect_points(struct point_collector *g, const struct metrics_report *r)
+static void collect_points(struct point_collector *pc, const struct metrics_report *r)
 {
-    add_point(g, OMITTED, r->omitted);
+    add_point(pc, OMITTED, r->omitted);
     for (uint32_t i = 0; i < r->services_n; i++)
-        add_service(g, &r->services[i]);
+        add_service(pc, &r->services[i]);
     for (uint32_t i = 0; i < r->instances_n; i++)
-        add_instance(g, &r->instances[i]);
+        add_instance(pc, &r->instances[i]);
     for (uint32_t i = 0; i < r->mesh_n; i++)
-        add_mesh(g, &r->mesh[i]);
+        add_mesh(pc, &r->mesh[i]);
     for (uint32_t i = 0; i < r->traffic_n; i++)
-        add_traffic(g, &r->traffic[i]);
+        add_traffic(pc, &r->traffic[i]);
     for (uint32_t i = 0; i < r->jobs_n; i++)
-        add_job(g, &r->jobs[i]);
+        add_job(pc, &r->jobs[i]);
     for (uint32_t i = 0; i < r->volumes_n; i++)
-        add_volume(g, &r->volumes[i]);
+        add_volume(pc, &r->volumes[i]);
     for (uint32_t i = 0; i < r->backups_n; i++)
-        add_backup(g, &r->backups[i]);
+        add_backup(pc, &r->backups[i]);
     for (uint32_t i = 0; i < r->certificates_n; i++)
-        add_certificate(g, &r->certificates[i]);
+        add_certificate(pc, &r->certificates[i]);
     for (uint32_t i = 0; i < r->queues_n; i++)
-        add_queue(g, &r->queues[i]);
+        add_queue(pc, &r->queues[i]);
     for (uint32_t i = 0; i < r->exports_n; i++)
-        add_export(g, &r->exports[i]);
+        add_export(pc, &r->exports[i]);
 }
 
 size_t metric_families_list(const struct metric_family **ret, const struct metrics_report *report,
                             struct arena *mem)
 {
     struct metric_family *all = arena_array(mem, FAMILIES, sizeof(*all));
-    struct point_collector g = {.started_ms = report->started_ms};
+    struct point_collector pc = {.started_ms = report->started_ms};
 
-    collect_points(&g, report);
+    collect_points(&pc, report);
     for (size_t i = 0; i < FAMILIES; i++) {
-        struct metric_point *points = arena_alloc(mem, g.points[i].len + 1);
+        struct metric_point *points = arena_alloc(mem, pc.points[i].len + 1);
 
         all[i] = families[i];
         all[i].points = points;
-        all[i].points_n = g.points[i].len / sizeof(*points);
+        all[i].points_n = pc.points[i].len / sizeof(*points);
         if (all[i].points_n)
-            memcpy(points, g.points[i].data, g.points[i].len);
-        buf_deinit(&g.points[i]);
+            memcpy(points, pc.points[i].data, pc.points[i].len);
+        buf_deinit(&pc.points[i]);
     }
     *ret = all;
     return FAMILIES;

@@ -29,7 +29,7 @@ static json_t *make_port(const void *item)
     return format_port_range(get_published(item)->port, get_published(item)->more);
 }
 
-static json_t *make_inside_port(const void *item)
+static json_t *make_container_port(const void *item)
 {
     return format_port_range(get_published(item)->inside, get_published(item)->more);
 }
@@ -50,7 +50,7 @@ static const struct column port_items[] = {
     {.name = "hosts", .title = "HOSTS", .as = COLUMN_COMPUTED, .make = make_hosts},
     {.name = "address", .title = "ADDRESS", .as = COLUMN_COMPUTED, .make = make_address},
     {.name = "port", .title = "PORT", .as = COLUMN_COMPUTED, .make = make_port},
-    {.name = "inside", .title = "INSIDE", .as = COLUMN_COMPUTED, .make = make_inside_port},
+    {.name = "inside", .title = "INSIDE", .as = COLUMN_COMPUTED, .make = make_container_port},
     {.name = "protocol", .title = "PROTOCOL", .as = COLUMN_COMPUTED, .make = make_protocol},
     {.name = "service_address",
      .title = "SERVICE ADDRESS",

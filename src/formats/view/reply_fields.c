@@ -69,7 +69,7 @@ static json_t *member_state(const void *item)
 {
     const struct member_info *m = item;
 
-    return json_string(member_state_shown(m->state, m->back_ms > 0));
+    return json_string(member_state_label(m->state, m->back_ms > 0));
 }
 
 /* Appends drain, quarantine and clock skew to the state, because the default table has no columns for them. */
@@ -79,7 +79,7 @@ static json_t *member_state_cell(const void *item)
     bool behind = m->clock_off_ms < 0;
     struct buf text = {0};
 
-    buf_str(&text, member_state_shown(m->state, m->back_ms > 0));
+    buf_str(&text, member_state_label(m->state, m->back_ms > 0));
     if (m->drained)
         buf_str(&text, " (drained)");
     if (m->rests_ms)

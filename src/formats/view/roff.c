@@ -1,6 +1,6 @@
 #include "formats/view/roff.h"
 
-void roff_text(struct buf *out, const char *text)
+void roff_write_text(struct buf *out, const char *text)
 {
     bool at_line_start = true; /* a leading dot or quote would start a request */
 
@@ -19,7 +19,7 @@ void roff_text(struct buf *out, const char *text)
         buf_byte(out, '\n');
 }
 
-void roff_item(struct buf *out, const char *term, const char *text)
+void roff_write_item(struct buf *out, const char *term, const char *text)
 {
     buf_str(out, ".TP\n\\fB");
     for (const char *c = term; *c; c++) {
@@ -29,18 +29,18 @@ void roff_item(struct buf *out, const char *term, const char *text)
             buf_byte(out, (uint8_t)*c);
     }
     buf_str(out, "\\fR\n");
-    roff_text(out, text);
+    roff_write_text(out, text);
 }
 
-void roff_section(struct buf *out, const char *title)
+void roff_write_section(struct buf *out, const char *title)
 {
     buf_printf(out, ".SH %s\n", title);
 }
 
-void roff_title(struct buf *out, const char *name, int section, const char *version,
-                const char *summary)
+void roff_write_title(struct buf *out, const char *name, int section, const char *version,
+                      const char *summary)
 {
     buf_printf(out, ".TH %s %d \"\" \"Kith %s\" \"Kith\"\n", name, section, version);
-    roff_section(out, "NAME");
+    roff_write_section(out, "NAME");
     buf_printf(out, "%s \\- %s\n", name, summary);
 }

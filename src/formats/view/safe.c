@@ -13,13 +13,13 @@ static size_t character_len(struct bytes text)
     return wire_text_ok(bytes_of(text.data, len)) ? len : 0;
 }
 
-static void escape_text(struct buf *out, struct bytes text, bool lines)
+static void escape_text(struct buf *out, struct bytes text, bool multiline)
 {
     while (text.len > 0) {
         uint32_t c = 0;
-        size_t len = controls_at(text, 0, &c);
+        size_t len = controls_length_at(text, 0, &c);
 
-        if (len && !(lines && (c == '\n' || c == '\t'))) {
+        if (len && !(multiline && (c == '\n' || c == '\t'))) {
             buf_printf(out, c < 0x80 ? "\\x%02x" : "\\u%04x", c);
         } else if ((len = character_len(text)) > 0) {
             buf_append(out, text.data, len);
@@ -33,12 +33,12 @@ static void escape_text(struct buf *out, struct bytes text, bool lines)
 
 void safe_line(struct buf *out, struct bytes text)
 {
-    escape_text(out, text, /* lines= */ false);
+    escape_text(out, text, /* multiline= */ false);
 }
 
 void safe_lines(struct buf *out, struct bytes text)
 {
-    escape_text(out, text, /* lines= */ true);
+    escape_text(out, text, /* multiline= */ true);
 }
 
 void safe_json(struct buf *out, struct bytes json)

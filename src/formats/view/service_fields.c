@@ -42,7 +42,7 @@ static json_t *instance_state(const void *item)
     if (i->node_state == MEMBER_STATE_DEAD || i->node_state == MEMBER_STATE_LEFT ||
         i->node_state == MEMBER_STATE_SUSPECT)
         return json_sprintf("%s (host %s)", name,
-                            member_state_shown(i->node_state, i->node_restarting));
+                            member_state_label(i->node_state, i->node_restarting));
     return json_string(name);
 }
 

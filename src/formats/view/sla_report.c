@@ -56,17 +56,18 @@ static void put_percent(struct buf *out, uint32_t ppm)
         buf_printf(out, "%" PRIu32 ".%03" PRIu32 " %%", ppm / 10000, ppm % 10000 / 10);
 }
 
-static void put_budget_left(struct buf *out, const struct sla_attainment *k)
+static void put_budget_left(struct buf *out, const struct sla_attainment *att)
 {
-    int64_t s = (k->left_ms < 0 ? -k->left_ms : k->left_ms) / 1000;
+    int64_t s = (att->left_ms < 0 ? -att->left_ms : att->left_ms) / 1000;
 
-    if (k->attained_ppm == SLA_UNKNOWN)
+    if (att->attained_ppm == SLA_UNKNOWN)
         buf_str(out, "-");
     else if (s >= 3600)
-        buf_printf(out, "%s%" PRId64 "h%02" PRId64 "m", k->left_ms < 0 ? "-" : "", s / 3600,
+        buf_printf(out, "%s%" PRId64 "h%02" PRId64 "m", att->left_ms < 0 ? "-" : "", s / 3600,
                    s % 3600 / 60);
     else
-        buf_printf(out, "%s%" PRId64 "m%02" PRId64 "s", k->left_ms < 0 ? "-" : "", s / 60, s % 60);
+        buf_printf(out, "%s%" PRId64 "m%02" PRId64 "s", att->left_ms < 0 ? "-" : "", s / 60,
+                   s % 60);
 }
 
 static void put_cost(struct buf *out, uint64_t cents)
@@ -111,7 +112,7 @@ static void pad_to_width(struct buf *out, size_t from, size_t width)
     while (out->len - from < width);
 }
 
-void sla_report_table(struct buf *out, const struct sla_report *r)
+void sla_report_write_table(struct buf *out, const struct sla_report *r)
 {
     size_t from = out->len;
 
@@ -126,22 +127,22 @@ void sla_report_table(struct buf *out, const struct sla_report *r)
     }
     buf_str(out, "COST A MONTH\n");
     for (uint32_t i = 0; i < r->services_n; i++) {
-        struct objective all[2];
+        struct objective slos[2];
 
-        for (uint32_t p = 0, n = list_objectives(&r->services[i], all); p < n; p++) {
+        for (uint32_t j = 0, n = list_objectives(&r->services[i], slos); j < n; j++) {
             from = out->len;
             safe_line(out, r->services[i].name);
             pad_to_width(out, from, 20);
-            buf_printf(out, "%s %s", all[p].name, all[p].target);
+            buf_printf(out, "%s %s", slos[j].name, slos[j].target);
             pad_to_width(out, from, 41);
             for (uint32_t span = first_span(r); span < SLA_SPANS; span++) {
                 from = out->len;
-                put_percent(out, all[p].attainment[span].attained_ppm);
+                put_percent(out, slos[j].attainment[span].attained_ppm);
                 pad_to_width(out, from, 11);
-                put_budget_left(out, &all[p].attainment[span]);
+                put_budget_left(out, &slos[j].attainment[span]);
                 pad_to_width(out, from, 20);
             }
-            put_cost(out, p ? 0 : r->services[i].cost_cents);
+            put_cost(out, j ? 0 : r->services[i].cost_cents);
             buf_byte(out, '\n');
         }
     }
@@ -149,30 +150,30 @@ void sla_report_table(struct buf *out, const struct sla_report *r)
 
 /* ---- JSON and CSV ---- */
 
-static json_t *attainment_json(const struct sla_attainment *k)
+static json_t *attainment_json(const struct sla_attainment *att)
 {
-    if (k->attained_ppm == SLA_UNKNOWN)
+    if (att->attained_ppm == SLA_UNKNOWN)
         return json_null();
-    return json_pack("{s:f, s:I}", "percent", k->attained_ppm / 10000.0, "left_ms",
-                     (json_int_t)k->left_ms);
+    return json_pack("{s:f, s:I}", "percent", att->attained_ppm / 10000.0, "left_ms",
+                     (json_int_t)att->left_ms);
 }
 
-void sla_report_json(struct buf *out, const struct sla_report *r)
+void sla_report_write_json(struct buf *out, const struct sla_report *r)
 {
     json_t *services = json_array();
 
     for (uint32_t i = 0; i < r->services_n; i++) {
         const struct sla_service *s = &r->services[i];
         json_t *entry = json_pack("{s:s%}", "service", s->name.data, s->name.len);
-        struct objective all[2];
+        struct objective slos[2];
 
-        for (uint32_t p = 0, n = list_objectives(s, all); p < n; p++) {
-            json_t *slo = json_pack("{s:s}", "promised", all[p].target);
+        for (uint32_t j = 0, n = list_objectives(s, slos); j < n; j++) {
+            json_t *slo = json_pack("{s:s}", "promised", slos[j].target);
 
             for (uint32_t span = first_span(r); span < SLA_SPANS; span++)
                 json_object_set_new(slo, sla_spans[span].name,
-                                    attainment_json(&all[p].attainment[span]));
-            json_object_set_new(entry, all[p].name, slo);
+                                    attainment_json(&slos[j].attainment[span]));
+            json_object_set_new(entry, slos[j].name, slo);
         }
         json_object_set_new(entry, "cost_a_month",
                             s->cost_cents ? json_real((double)s->cost_cents / 100) : json_null());
@@ -196,21 +197,22 @@ static void put_csv(struct buf *out, struct bytes text)
     buf_byte(out, '"');
 }
 
-void sla_report_csv(struct buf *out, const struct sla_report *r)
+void sla_report_write_csv(struct buf *out, const struct sla_report *r)
 {
     buf_str(out, "service,what,promised,span,kept_percent,left_seconds,cost_a_month\r\n");
     for (uint32_t i = 0; i < r->services_n; i++) {
-        struct objective all[2];
+        struct objective slos[2];
 
-        for (uint32_t p = 0, n = list_objectives(&r->services[i], all); p < n; p++) {
+        for (uint32_t j = 0, n = list_objectives(&r->services[i], slos); j < n; j++) {
             for (uint32_t span = first_span(r); span < SLA_SPANS; span++) {
-                const struct sla_attainment *k = &all[p].attainment[span];
+                const struct sla_attainment *att = &slos[j].attainment[span];
 
                 put_csv(out, r->services[i].name);
-                buf_printf(out, ",%s,%s,%s,", all[p].name, all[p].target, sla_spans[span].name);
-                if (k->attained_ppm != SLA_UNKNOWN)
+                buf_printf(out, ",%s,%s,%s,", slos[j].name, slos[j].target, sla_spans[span].name);
+                if (att->attained_ppm != SLA_UNKNOWN)
                     buf_printf(out, "%" PRIu32 ".%04" PRIu32 ",%" PRId64 ",",
-                               k->attained_ppm / 10000, k->attained_ppm % 10000, k->left_ms / 1000);
+                               att->attained_ppm / 10000, att->attained_ppm % 10000,
+                               att->left_ms / 1000);
                 else
                     buf_str(out, ",,");
                 if (r->services[i].cost_cents)
@@ -245,7 +247,7 @@ static const char html_head[] =
     "<h1>SLO report</h1>\n"
     "<p>As of ";
 
-void sla_report_html(struct buf *out, const struct sla_report *r)
+void sla_report_write_html(struct buf *out, const struct sla_report *r)
 {
     buf_printf(out, "%s%s.</p>\n<table><tr><th scope=\"col\">Service<th scope=\"col\">Promised",
                html_head, rfc3339_text(r->at_ms).s);
@@ -254,20 +256,20 @@ void sla_report_html(struct buf *out, const struct sla_report *r)
                    sla_spans[span].name);
     buf_str(out, "<th scope=\"col\">Cost a month\n");
     for (uint32_t i = 0; i < r->services_n; i++) {
-        struct objective all[2];
+        struct objective slos[2];
 
-        for (uint32_t p = 0, n = list_objectives(&r->services[i], all); p < n; p++) {
+        for (uint32_t j = 0, n = list_objectives(&r->services[i], slos); j < n; j++) {
             buf_str(out, "<tr><td>");
             put_html(out, r->services[i].name);
-            buf_printf(out, "<td>%s %s", all[p].name, all[p].target);
+            buf_printf(out, "<td>%s %s", slos[j].name, slos[j].target);
             for (uint32_t span = first_span(r); span < SLA_SPANS; span++) {
                 buf_str(out, "<td>");
-                put_percent(out, all[p].attainment[span].attained_ppm);
-                buf_str(out, all[p].attainment[span].left_ms < 0 ? "<td class=\"used\">" : "<td>");
-                put_budget_left(out, &all[p].attainment[span]);
+                put_percent(out, slos[j].attainment[span].attained_ppm);
+                buf_str(out, slos[j].attainment[span].left_ms < 0 ? "<td class=\"used\">" : "<td>");
+                put_budget_left(out, &slos[j].attainment[span]);
             }
             buf_str(out, "<td>");
-            put_cost(out, p ? 0 : r->services[i].cost_cents);
+            put_cost(out, j ? 0 : r->services[i].cost_cents);
             buf_byte(out, '\n');
         }
     }

@@ -43,10 +43,10 @@ extern const struct sla_span {
 struct sla_attainment sla_compute_attainment(const struct history_values_series *const *series,
                                              uint32_t n, uint32_t target_ppm, int64_t span_ms);
 
-void sla_report_table(struct buf *out, const struct sla_report *r);
-void sla_report_json(struct buf *out, const struct sla_report *r);
+void sla_report_write_table(struct buf *out, const struct sla_report *r);
+void sla_report_write_json(struct buf *out, const struct sla_report *r);
 /* Prefixes an apostrophe to strings that a spreadsheet could interpret as a formula. */
-void sla_report_csv(struct buf *out, const struct sla_report *r);
-void sla_report_html(struct buf *out, const struct sla_report *r);
+void sla_report_write_csv(struct buf *out, const struct sla_report *r);
+void sla_report_write_html(struct buf *out, const struct sla_report *r);
 
 #endif

@@ -39,7 +39,7 @@ static COLUMNS(export, export_info);
 
 static json_t *settings_object(const void *item)
 {
-    return columns_object(&settings_columns, &((const struct telemetry_info *)item)->settings);
+    return columns_to_json(&settings_columns, &((const struct telemetry_info *)item)->settings);
 }
 
 static const struct column telemetry_items[] = {
@@ -67,7 +67,7 @@ static void describe_logs(struct buf *text, const struct telemetry_settings *s)
             buf_printf(text, " to " BYTES_FMT, BYTES_ARG(s->syslog));
         } else if (bytes_equal_str(s->logs[i], "otlp")) {
             buf_str(text, " to ");
-            (void)telemetry_rules_url(text, s, TELEMETRY_SINK_OTLP_LOGS);
+            (void)telemetry_rules_print_url(text, s, TELEMETRY_SINK_OTLP_LOGS);
         }
     }
 }
@@ -92,12 +92,12 @@ static void print_settings(struct buf *out, const struct telemetry_settings *s)
         buf_str(&text, "every ");
         duration_print_ms(&text, s->metrics_interval_ms);
         buf_str(&text, " to ");
-        (void)telemetry_rules_url(&text, s, TELEMETRY_SINK_OTLP_METRICS);
+        (void)telemetry_rules_print_url(&text, s, TELEMETRY_SINK_OTLP_METRICS);
     }
     print_setting(out, "metrics", &text);
     if (s->traces) {
         buf_printf(&text, "%g %% of new traces to ", s->sample_ppm / 1e4);
-        (void)telemetry_rules_url(&text, s, TELEMETRY_SINK_OTLP_TRACES);
+        (void)telemetry_rules_print_url(&text, s, TELEMETRY_SINK_OTLP_TRACES);
     }
     print_setting(out, "traces", &text);
     describe_headers(&text, s);
@@ -115,7 +115,7 @@ void telemetry_fields_print(struct buf *out, const struct telemetry_info *info, 
         return;
     buf_byte(out, '\n');
     view_table_print(out, &export_columns,
-                     wire_load_list(column_field(&telemetry_info_struct, "exports"), info),
+                     wire_load_list(column_find_field(&telemetry_info_struct, "exports"), info),
                      (struct view_table_style){.titles = true, .colours = colours});
     if (info->more)
         buf_printf(out, "and %u more\n", (unsigned)info->more);

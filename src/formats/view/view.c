@@ -32,14 +32,14 @@ static struct wire_list response_items(const struct reply_fields *fields, const 
         return (struct wire_list){response, 1};
     const struct wire_kind_info *info = frame_kind((uint32_t)fields->kind);
     assert(info != NULL);
-    return wire_load_list(column_field(info->type, fields->list), response);
+    return wire_load_list(column_find_field(info->type, fields->list), response);
 }
 
 /* ---- JSON and YAML ---- */
 
 static void write_value(struct buf *out, const json_t *value, struct view_style style)
 {
-    bool lines = style.shape == VIEW_MORE;
+    bool lines = style.shape == VIEW_STREAM;
 
     if (style.format == VIEW_YAML) {
         view_yaml_write(out, value, 0);
@@ -57,15 +57,15 @@ static void write_structured(struct buf *out, const struct reply_fields *fields,
 
     for (uint32_t i = 0; i < items.n; i++)
         json_array_append_new(
-            array, columns_object(fields->columns, items.items + i * fields->columns->type->size));
+            array, columns_to_json(fields->columns, items.items + i * fields->columns->type->size));
     if (single) {
         json_t *none = json_object();
         write_value(out, items.n > 0 ? json_array_get(array, 0) : none, style);
         json_decref(none);
-    } else if (style.shape == VIEW_MORE && style.format == VIEW_JSON) {
+    } else if (style.shape == VIEW_STREAM && style.format == VIEW_JSON) {
         for (size_t i = 0; i < json_array_size(array); i++)
             write_value(out, json_array_get(array, i), style);
-    } else if (style.shape != VIEW_MORE || items.n > 0) {
+    } else if (style.shape != VIEW_STREAM || items.n > 0) {
         write_value(out, array, style);
     }
     json_decref(array);
@@ -83,7 +83,7 @@ static struct view_table_style table_style(struct view_style style, bool titles)
 static void print_section(struct buf *out, const struct column *c, const struct wire_struct *type,
                           const void *item, struct view_style style)
 {
-    struct wire_list rows = wire_load_list(column_field(type, c->field), item);
+    struct wire_list rows = wire_load_list(column_find_field(type, c->field), item);
 
     if (rows.n == 0)
         return;
@@ -99,7 +99,7 @@ static void print_line(struct buf *out, const char *name, const json_t *value)
         return;
     }
     buf_printf(out, "%-17s ", name);
-    column_cell(out, value);
+    column_print_cell(out, value);
     buf_byte(out, '\n');
 }
 
@@ -125,7 +125,7 @@ static void print_details(struct buf *out, const struct columns *c, const void *
 /* Prints a response that consists of one or more lines of text. */
 static void print_text(struct buf *out, const struct reply_fields *fields, const void *response)
 {
-    const struct wire_field *f = column_field(fields->columns->type, fields->text);
+    const struct wire_field *f = column_find_field(fields->columns->type, fields->text);
     struct wire_list lines = {wire_field_at(f, response), 1};
 
     if (f->list)
@@ -169,7 +169,7 @@ int view_response(struct buf *out, enum wire_kind kind, const void *response,
 
 /* ---- DOT ---- */
 
-static void dot_text(struct buf *out, struct bytes text)
+static void write_dot_string(struct buf *out, struct bytes text)
 {
     struct buf line = {0};
 
@@ -193,13 +193,13 @@ static const char *dot_style(const struct edge_info *e)
     return e->wants ? " [style=dashed]" : "";
 }
 
-void view_dot(struct buf *out, const struct service_graph *g)
+void view_write_dot(struct buf *out, const struct service_graph *g)
 {
     buf_str(out, "digraph services {\n    rankdir=LR;\n    node [shape=box];\n");
     for (uint32_t i = 0; i < g->nodes_n; i++) {
         const struct node_info *n = &g->nodes[i];
         buf_str(out, "    ");
-        dot_text(out, n->name);
+        write_dot_string(out, n->name);
         if (n->healthy < n->count)
             buf_printf(out, " [color=red, xlabel=\"%u of %u\"]", n->healthy, n->count);
         buf_str(out, ";\n");
@@ -207,9 +207,9 @@ void view_dot(struct buf *out, const struct service_graph *g)
     for (uint32_t i = 0; i < g->edges_n; i++) {
         const struct edge_info *e = &g->edges[i];
         buf_str(out, "    ");
-        dot_text(out, e->from);
+        write_dot_string(out, e->from);
         buf_str(out, " -> ");
-        dot_text(out, e->to);
+        write_dot_string(out, e->to);
         buf_printf(out, "%s;\n", dot_style(e));
     }
     buf_str(out, "}\n");

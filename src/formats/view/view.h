@@ -12,9 +12,9 @@
 enum view_format { VIEW_TABLE, VIEW_WIDE, VIEW_JSON, VIEW_YAML, VIEW_CSV };
 
 enum view_shape {
-    VIEW_LIST, /* a table, or one array */
-    VIEW_ONE,  /* the first item in full, or one object; {} or nothing if there is none */
-    VIEW_MORE, /* continues a stream: rows without titles, or one object per line */
+    VIEW_LIST,   /* a table, or one array */
+    VIEW_ONE,    /* the first item in full, or one object; {} or nothing if there is none */
+    VIEW_STREAM, /* continues a stream: rows without titles, or one object per line */
 };
 
 struct view_style {
@@ -37,6 +37,6 @@ int view_response(struct buf *out, enum wire_kind kind, const void *response,
                   struct view_style style);
 
 /* Writes the graph in Graphviz's DOT language. Arrows point from a service to its dependencies. */
-void view_dot(struct buf *out, const struct service_graph *g);
+void view_write_dot(struct buf *out, const struct service_graph *g);
 
 #endif

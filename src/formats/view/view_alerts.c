@@ -37,14 +37,14 @@ static void put_omitted_counts(struct buf *out, uint32_t omitted, uint32_t more)
 
 /* ---- webhooks ---- */
 
-void view_alerts_webhook(struct buf *out, const struct alert_list *list)
+void view_alerts_write_webhook(struct buf *out, const struct alert_list *list)
 {
     const struct reply_fields *fields = reply_fields_of(WIRE_ALERT_LIST);
     json_t *alerts = json_array();
     struct buf text = {0};
 
     for (uint32_t i = 0; i < list->alerts_n; i++) {
-        json_array_append_new(alerts, columns_object(fields->columns, &list->alerts[i]));
+        json_array_append_new(alerts, columns_to_json(fields->columns, &list->alerts[i]));
         if (i < TEXT_MAX)
             put_line(&text, &list->alerts[i]);
     }
@@ -74,9 +74,9 @@ static void set_subject_label(json_t *labels, const struct alert_info *a)
     } kinds[] = {{"service/", "service"}, {"instance/", "service"}, {"member/", "host"},
                  {"host/", "host"},       {"kith/", "host"},        {"volume/", "volume"},
                  {"queue/", "queue"},     {"stream/", "stream"}};
-    const uint8_t *slot = a->subject.len ? memchr(a->subject.data, '/', a->subject.len) : NULL;
+    const uint8_t *slash = a->subject.len ? memchr(a->subject.data, '/', a->subject.len) : NULL;
     struct bytes name =
-        slot ? bytes_of(a->subject.data, (size_t)(slot - a->subject.data)) : a->subject;
+        slash ? bytes_of(a->subject.data, (size_t)(slash - a->subject.data)) : a->subject;
 
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         if (bytes_starts(a->series, bytes_str(kinds[i].prefix)))
@@ -104,8 +104,8 @@ static json_t *postable_alert(const struct alert_info *a, const struct ulid *clu
                      rfc3339_text(starts_ms).s, "endsAt", rfc3339_text(ends_ms).s);
 }
 
-void view_alerts_alertmanager(struct buf *out, const struct alert_list *list,
-                              const struct ulid *cluster, int64_t now_ms)
+void view_alerts_write_alertmanager(struct buf *out, const struct alert_list *list,
+                                    const struct ulid *cluster, int64_t now_ms)
 {
     json_t *alerts = json_array();
     struct buf text = {0};
@@ -147,7 +147,7 @@ static void put_subject(struct buf *out, const struct alert_list *list)
     buf_byte(out, '\n');
 }
 
-void view_alerts_mail(struct buf *out, const struct alert_list *list, struct bytes to)
+void view_alerts_write_mail(struct buf *out, const struct alert_list *list, struct bytes to)
 {
     buf_str(out, "To: ");
     put_ascii(out, to);
@@ -175,7 +175,7 @@ void view_alerts_mail(struct buf *out, const struct alert_list *list, struct byt
 
 /* ---- changes ---- */
 
-/* Hashes the fields whose change makes view_alerts_changed() report the alert again. */
+/* Hashes the fields whose change makes view_alerts_list_changed() report the alert again. */
 static uint64_t hash_alert(const struct alert_info *a)
 {
     struct bytes parts[] = {a->id, a->acked_by};
@@ -197,8 +197,8 @@ static int compare_hashes(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-uint32_t view_alerts_changed(struct view_alerts_seen *seen, const struct alert_list *all,
-                             struct alert_info *ret)
+uint32_t view_alerts_list_changed(struct view_alerts_seen *seen, const struct alert_list *all,
+                                  struct alert_info *ret)
 {
     uint32_t n = 0;
 

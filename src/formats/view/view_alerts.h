@@ -11,17 +11,17 @@
 
 /* Writes {"text": ..., "alerts": [...], "more": N}. Chat services display `text`. Each alert has the form of `kith
  * alerts -o json`. */
-void view_alerts_webhook(struct buf *out, const struct alert_list *list);
+void view_alerts_write_webhook(struct buf *out, const struct alert_list *list);
 
 /*
  * The body of POST /api/v2/alerts (Alertmanager's OpenAPI specification, postableAlerts). A firing alert ends
  * ALERTS_VALID_MS after `now_ms` unless it is sent again.
  */
-void view_alerts_alertmanager(struct buf *out, const struct alert_list *list,
-                              const struct ulid *cluster, int64_t now_ms);
+void view_alerts_write_alertmanager(struct buf *out, const struct alert_list *list,
+                                    const struct ulid *cluster, int64_t now_ms);
 
 /* Writes a complete email message, including its headers. */
-void view_alerts_mail(struct buf *out, const struct alert_list *list, struct bytes to);
+void view_alerts_write_mail(struct buf *out, const struct alert_list *list, struct bytes to);
 
 struct view_alerts_seen { /* zero it before the first use */
     uint64_t hashes[ALERT_LIST_ALERTS_MAX_ITEMS];
@@ -30,7 +30,7 @@ struct view_alerts_seen { /* zero it before the first use */
 
 /* Copies the alerts that changed since the previous call to `ret`, which must be large enough for all alerts, and
  * returns their number. The alert that counts the omitted ones changes too often, and is never included. */
-uint32_t view_alerts_changed(struct view_alerts_seen *seen, const struct alert_list *all,
-                             struct alert_info *ret);
+uint32_t view_alerts_list_changed(struct view_alerts_seen *seen, const struct alert_list *all,
+                                  struct alert_info *ret);
 
 #endif

@@ -24,23 +24,23 @@ static void write_ratio(struct buf *out, const char *name, uint32_t value)
     if (value == 0)
         buf_str(out, "null");
     else
-        view_metric(out, FIGURE_UNIT_COUNT, value - 1);
+        view_print_metric(out, FIGURE_UNIT_COUNT, value - 1);
 }
 
-void forecast_json(struct buf *out, enum figure_unit unit, const struct forecast *f)
+void forecast_write_json(struct buf *out, enum figure_unit unit, const struct forecast *f)
 {
     buf_printf(out, "{\"from_ms\": %" PRId64 ", \"minutes\": [", f->from_ms);
     for (uint32_t i = 0; i < f->minutes_n; i++) {
         buf_printf(out, "%s{\"ahead_s\": %u, \"value\": ", i ? ", " : "", f->minutes[i].ahead_s);
-        view_metric(out, unit, f->minutes[i].value);
+        view_print_metric(out, unit, f->minutes[i].value);
         buf_str(out, ", \"high\": ");
-        view_metric(out, unit, f->minutes[i].high);
+        view_print_metric(out, unit, f->minutes[i].high);
         buf_byte(out, '}');
     }
     buf_printf(out, "], \"hours_from_ms\": %" PRId64 ", \"hours\": [", f->hours_from_ms);
     for (uint32_t i = 0; i < f->hours_n; i++) {
         buf_str(out, i ? ", " : "");
-        view_metric(out, unit, f->hours[i]);
+        view_print_metric(out, unit, f->hours[i]);
     }
     buf_byte(out, ']');
     write_ratio(out, "error", f->error);
@@ -62,25 +62,25 @@ static uint32_t highest_hour(const struct forecast *f)
     return highest;
 }
 
-void forecast_line(struct buf *out, enum figure_unit unit, const struct forecast *f)
+void forecast_print_summary(struct buf *out, enum figure_unit unit, const struct forecast *f)
 {
     const char *before = "expected: ";
 
-    buf_printf(out, "%*s", CHART_LABEL, "");
+    buf_printf(out, "%*s", CHART_LABEL_WIDTH, "");
     if (f->minutes_n) {
         const struct expected_minute *last = &f->minutes[f->minutes_n - 1];
 
         buf_str(out, before);
-        chart_metric(out, unit, last->value);
+        chart_print_value(out, unit, last->value);
         buf_printf(out, " in %u min, p90 ", last->ahead_s / 60);
-        chart_metric(out, unit, last->high);
+        chart_print_value(out, unit, last->high);
         before = "; ";
     }
     if (f->hours_n) {
         uint32_t hour = highest_hour(f);
 
         buf_printf(out, "%sat most ", before);
-        chart_metric(out, unit, f->hours[hour]);
+        chart_print_value(out, unit, f->hours[hour]);
         buf_printf(out, " in the next 2 days, %.16s UTC",
                    rfc3339_text(f->hours_from_ms + (int64_t)hour * HOUR_MS).s);
     }
@@ -93,8 +93,8 @@ static void show_minutes(struct buf *out, enum figure_unit unit, const struct fo
     for (uint32_t i = 0; i < f->minutes_n; i++) {
         struct buf value = {0}, high = {0};
 
-        chart_metric(&value, unit, f->minutes[i].value);
-        chart_metric(&high, unit, f->minutes[i].high);
+        chart_print_value(&value, unit, f->minutes[i].value);
+        chart_print_value(&high, unit, f->minutes[i].high);
         buf_printf(out, "%2u min    %12s  %14s\n", f->minutes[i].ahead_s / 60, buf_cstr(&value),
                    buf_cstr(&high));
         buf_deinit(&value);
@@ -117,7 +117,7 @@ static void show_hours(struct buf *out, const struct history_values_series *s, u
     if (columns)
         chart_draw_forecast(out, &all, columns, blocks);
     else
-        chart_table(out, &all);
+        chart_print_table(out, &all);
 }
 
 /* Prints "0.23 times". `value` is in thousandths plus 1. */

@@ -13,7 +13,7 @@ static bool is_byte_unit(enum figure_unit unit)
     return unit == FIGURE_UNIT_BYTES || unit == FIGURE_UNIT_BYTES_PER_SECOND;
 }
 
-void view_metric(struct buf *out, enum figure_unit unit, uint64_t value)
+void view_print_metric(struct buf *out, enum figure_unit unit, uint64_t value)
 {
     uint64_t part = value % 1000;
     int digits = 3;
@@ -50,12 +50,12 @@ static void write_values(struct buf *out, const struct history_values_series *s)
         if (s->values[i] == 0)
             buf_str(out, "null");
         else
-            view_metric(out, s->unit, s->values[i] - 1);
+            view_print_metric(out, s->unit, s->values[i] - 1);
     }
     buf_byte(out, ']');
 }
 
-void view_history_json(struct buf *out, const struct history_values *h)
+void view_history_write_json(struct buf *out, const struct history_values *h)
 {
     buf_byte(out, '{');
     if (!ulid_is_zero(&h->node)) { /* zero for data from several hosts */
@@ -75,12 +75,12 @@ void view_history_json(struct buf *out, const struct history_values *h)
             write_values(out, &h->series[i]);
         if (h->series[i].forecast) {
             buf_str(out, ", \"forecast\": ");
-            forecast_json(out, h->series[i].unit, h->series[i].forecast);
+            forecast_write_json(out, h->series[i].unit, h->series[i].forecast);
         }
         if (h->series[i].course.len) {
             buf_str(out, ", \"needs\": ");
             if (h->series[i].needs)
-                view_metric(out, h->series[i].unit, h->series[i].needs - 1);
+                view_print_metric(out, h->series[i].unit, h->series[i].needs - 1);
             else
                 buf_str(out, "null");
             buf_str(out, ", \"course\": ");
@@ -133,7 +133,7 @@ static void list_csv(struct buf *out, const struct history_values *h)
     }
 }
 
-void view_history_csv(struct buf *out, const struct history_values *h)
+void view_history_write_csv(struct buf *out, const struct history_values *h)
 {
     if (!h->steps) {
         list_csv(out, h);
@@ -152,7 +152,7 @@ void view_history_csv(struct buf *out, const struct history_values *h)
 
             buf_byte(out, ',');
             if (step < s->values_n && s->values[step])
-                view_metric(out, s->unit, s->values[step] - 1);
+                view_print_metric(out, s->unit, s->values[step] - 1);
         }
     }
     buf_str(out, "\r\n");

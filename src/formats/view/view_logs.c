@@ -25,7 +25,7 @@ void view_log_put(struct buf *out, int fd, struct bytes data)
         buf_append(out, data.data, data.len);
 }
 
-void view_log_gap(struct buf *out, const struct log_record *gap)
+void view_log_describe_gap(struct buf *out, const struct log_record *gap)
 {
     buf_printf(out, "%" PRIu64 " bytes of output are missing: %s", gap->gap_bytes,
                gap->gap == LOG_GAP_EXPIRED
@@ -33,15 +33,15 @@ void view_log_gap(struct buf *out, const struct log_record *gap)
                    : "the host could not write them, probably because its disk was full");
 }
 
-json_t *view_log_json(const struct log_record *r)
+json_t *view_log_to_json(const struct log_record *r)
 {
     struct arena mem = {0};
     struct buf gap = {0};
     struct bytes line = view_log_line(r);
 
     if (r->gap)
-        view_log_gap(&gap, r);
-    struct bytes text = r->gap ? buf_bytes(&gap) : wire_text_make(&mem, line, 3 * line.len);
+        view_log_describe_gap(&gap, r);
+    struct bytes text = r->gap ? buf_bytes(&gap) : wire_text_sanitize(&mem, line, 3 * line.len);
     json_t *object = json_pack(
         "{s:s?, s:s, s:s%, s:I}", "time", r->time_ms ? rfc3339_text(r->time_ms).s : NULL, "stream",
         log_stream_name(r->stream), "text", text.len ? (const char *)text.data : "", text.len,

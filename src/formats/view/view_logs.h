@@ -14,10 +14,10 @@ struct bytes view_log_line(const struct log_record *r);
 void view_log_put(struct buf *out, int fd, struct bytes data);
 
 /* Appends a sentence about how much output is missing, and why. */
-void view_log_gap(struct buf *out, const struct log_record *gap);
+void view_log_describe_gap(struct buf *out, const struct log_record *gap);
 
 /* Returns a new object with time, stream, text and offset. It also has `partial` if the record has no final newline,
  * or `gap` and `bytes` for a gap. Invalid UTF-8 and NUL become U+FFFD. */
-json_t *view_log_json(const struct log_record *r);
+json_t *view_log_to_json(const struct log_record *r);
 
 #endif

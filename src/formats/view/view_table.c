@@ -48,7 +48,7 @@ static bool has_values(const struct column *column, const struct columns *c, str
         json_t *value = column_value(column, c->type, items.items + row * c->type->size);
         struct buf cell = {0};
 
-        column_cell(&cell, value);
+        column_print_cell(&cell, value);
         any = !bytes_equal_str(buf_bytes(&cell), "-");
         buf_deinit(&cell);
         json_decref(value);
@@ -78,7 +78,7 @@ static void fill_cell(struct table *t, const struct columns *c, const void *item
     struct buf *cell = &t->cells[row * t->columns_n + column];
     json_t *value = column_value(t->columns[column], c->type, item);
 
-    column_cell(cell, value);
+    column_print_cell(cell, value);
     json_decref(value);
     size_t width = safe_width(buf_bytes(cell));
     if (width > t->widths[column])

@@ -106,7 +106,7 @@ void view_yaml_write(struct buf *out, const json_t *value, size_t indent)
 json_t *view_json_text(struct bytes text)
 {
     struct arena mem = {0};
-    struct bytes valid = wire_text_make(&mem, text, 3 * text.len); /* U+FFFD has three bytes */
+    struct bytes valid = wire_text_sanitize(&mem, text, 3 * text.len); /* U+FFFD has three bytes */
     json_t *value = valid.len ? json_stringn((const char *)valid.data, valid.len) : json_string("");
 
     arena_deinit(&mem);

@@ -40,7 +40,7 @@ struct page {
 };
 
 struct blocks {
-    struct page *open[CLASSES]; /* non-full pages of each size class */
+    struct page *partial[CLASSES]; /* non-full pages of each size class */
     size_t pages;
     bool destroyed;
 };
@@ -64,7 +64,7 @@ static bool is_full(const struct page *p)
 
 static void link_page(struct page *p)
 {
-    struct page **first = &p->pool->open[p->class];
+    struct page **first = &p->pool->partial[p->class];
 
     p->next = *first;
     if (p->next)
@@ -114,7 +114,7 @@ void blocks_free(struct blocks *b)
     for (uint32_t i = 0; i < CLASSES; i++) {
         struct page *next;
 
-        for (struct page *p = b->open[i]; p; p = next) {
+        for (struct page *p = b->partial[i]; p; p = next) {
             next = p->next;
             if (p->used == 0)
                 drop_page(p);
@@ -130,7 +130,7 @@ void *blocks_alloc(struct blocks *b, size_t size)
     if (USE_MALLOC || size > BLOCKS_MAX)
         return mem_alloc(size);
     uint32_t class = (uint32_t)((size - 1) / UNIT);
-    struct page *p = b->open[class] ? b->open[class] : new_page(b, class);
+    struct page *p = b->partial[class] ? b->partial[class] : new_page(b, class);
     void *block = p->free_list;
 
     if (block) {
@@ -165,9 +165,9 @@ void blocks_release(void *block, size_t size)
     p->used--;
     if (!p->link)
         link_page(p);
-    bool only_open_page = p->pool->open[p->class] == p && !p->next;
+    bool only_partial_page = p->pool->partial[p->class] == p && !p->next;
 
-    if (p->used == 0 && (!only_open_page || p->pool->destroyed))
+    if (p->used == 0 && (!only_partial_page || p->pool->destroyed))
         drop_page(p);
 }
 

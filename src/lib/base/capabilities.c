@@ -73,7 +73,7 @@ const char *capabilities_name(unsigned number)
     return names[number];
 }
 
-uint64_t capabilities_harmless(bool own_network)
+uint64_t capabilities_safe_set(bool own_network)
 {
     return own_network ? CAPABILITIES_DOCKER : CAPABILITIES_DOCKER & ~CAPABILITY_NET_RAW;
 }

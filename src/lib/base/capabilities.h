@@ -22,6 +22,6 @@ uint64_t capabilities_parse(struct bytes name);
 const char *capabilities_name(unsigned number);
 
 /* Returns Docker's defaults. NET_RAW is omitted on the host's network, where it could read the host's traffic. */
-uint64_t capabilities_harmless(bool own_network);
+uint64_t capabilities_safe_set(bool own_network);
 
 #endif

@@ -6,7 +6,7 @@ static bool is_control(uint32_t c)
            (c >= 0x2028 && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
 }
 
-size_t controls_at(struct bytes text, size_t at, uint32_t *ret)
+size_t controls_length_at(struct bytes text, size_t at, uint32_t *ret)
 {
     const uint8_t *p = text.data + at;
     size_t len = p[0] < 0x80 ? 1 : p[0] == 0xc2 || p[0] == 0xd8 ? 2 : p[0] == 0xe2 ? 3 : 0;
@@ -26,7 +26,7 @@ void controls_escape_json(struct buf *out, struct bytes json)
 {
     for (size_t at = 0; at < json.len;) {
         uint32_t c = 0;
-        size_t len = controls_at(json, at, &c);
+        size_t len = controls_length_at(json, at, &c);
 
         if (len && c != '\n' && c != '\t') {
             buf_printf(out, "\\u%04X", c); /* in capitals, as jansson does */

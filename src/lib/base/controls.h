@@ -7,7 +7,7 @@
 #include "lib/base/buf.h"
 
 /* The length of the control character at this offset of UTF-8 text, and its code point in *ret. 0: there is none. */
-size_t controls_at(struct bytes text, size_t at, uint32_t *ret);
+size_t controls_length_at(struct bytes text, size_t at, uint32_t *ret);
 
 /* Appends JSON, with \uNNNN for control characters other than newline and tab. The JSON keeps its meaning. */
 void controls_escape_json(struct buf *out, struct bytes json);

@@ -107,37 +107,37 @@ void json_number(struct buf *out, int64_t value)
     add_number(out, value < 0, value < 0 ? UINT64_C(0) - (uint64_t)value : (uint64_t)value);
 }
 
-void json_text_of(struct buf *out, const char *name, struct bytes text)
+void json_put_text(struct buf *out, const char *name, struct bytes text)
 {
     json_name(out, name);
     json_text(out, text);
 }
 
-void json_string_of(struct buf *out, const char *name, const char *text)
+void json_put_string(struct buf *out, const char *name, const char *text)
 {
-    json_text_of(out, name, bytes_str(text));
+    json_put_text(out, name, bytes_str(text));
 }
 
-void json_unsigned_of(struct buf *out, const char *name, uint64_t value)
+void json_put_unsigned(struct buf *out, const char *name, uint64_t value)
 {
     json_name(out, name);
     add_number(out, /* negative= */ false, value);
 }
 
-void json_bool_of(struct buf *out, const char *name, bool value)
+void json_put_bool(struct buf *out, const char *name, bool value)
 {
     json_name(out, name);
     write_separator(out);
     buf_str(out, value ? "true" : "false");
 }
 
-void json_ulid_of(struct buf *out, const char *name, const struct ulid *id)
+void json_put_ulid(struct buf *out, const char *name, const struct ulid *id)
 {
     json_name(out, name);
     json_text(out, bytes_str(ulid_text(id).s));
 }
 
-void json_texts_of(struct buf *out, const char *name, const struct bytes *texts, uint32_t n)
+void json_put_texts(struct buf *out, const char *name, const struct bytes *texts, uint32_t n)
 {
     json_name(out, name);
     json_open(out, '[');
@@ -146,7 +146,7 @@ void json_texts_of(struct buf *out, const char *name, const struct bytes *texts,
     json_close(out, ']');
 }
 
-void json_base64_of(struct buf *out, const char *name, struct bytes in)
+void json_put_base64(struct buf *out, const char *name, struct bytes in)
 {
     json_name(out, name);
     if (!in.len) {

@@ -31,14 +31,14 @@ void json_text(struct buf *out, struct bytes text);
 void json_number(struct buf *out, int64_t value);
 
 /* The json_put_ functions write one object member: a name and its value. */
-void json_text_of(struct buf *out, const char *name, struct bytes text);
-void json_string_of(struct buf *out, const char *name, const char *text);
-void json_unsigned_of(struct buf *out, const char *name, uint64_t value);
-void json_bool_of(struct buf *out, const char *name, bool value);
-void json_ulid_of(struct buf *out, const char *name, const struct ulid *id);
+void json_put_text(struct buf *out, const char *name, struct bytes text);
+void json_put_string(struct buf *out, const char *name, const char *text);
+void json_put_unsigned(struct buf *out, const char *name, uint64_t value);
+void json_put_bool(struct buf *out, const char *name, bool value);
+void json_put_ulid(struct buf *out, const char *name, const struct ulid *id);
 /* Writes null for empty input, as Consul's clients expect. */
-void json_base64_of(struct buf *out, const char *name, struct bytes in);
+void json_put_base64(struct buf *out, const char *name, struct bytes in);
 /* ["a", "b"] */
-void json_texts_of(struct buf *out, const char *name, const struct bytes *texts, uint32_t n);
+void json_put_texts(struct buf *out, const char *name, const struct bytes *texts, uint32_t n);
 
 #endif

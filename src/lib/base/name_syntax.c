@@ -6,7 +6,7 @@
 
 /* ---- DNS labels and variables ---- */
 
-bool label_ok(struct bytes name)
+bool label_is_valid(struct bytes name)
 {
     for (size_t k = 0; k < name.len; k++) {
         uint8_t ch = name.data[k];
@@ -44,7 +44,7 @@ static bool is_valid_component(struct bytes name)
            !bytes_equal_str(name, "..");
 }
 
-bool relpath_ok(struct bytes path)
+bool relpath_is_valid(struct bytes path)
 {
     size_t begin = 0;
 
@@ -62,7 +62,7 @@ bool relpath_ok(struct bytes path)
 
 #define HASH_LEN 8u
 
-bool stack_name_ok(struct bytes name)
+bool stack_name_is_valid(struct bytes name)
 {
     for (size_t i = 0; i < name.len; i++) {
         if (!ascii_is_lower_alnum(name.data[i]) &&

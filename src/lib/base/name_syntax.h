@@ -6,7 +6,7 @@
 /* ---- DNS labels and variables ---- */
 
 /* 1 to 63 lower case letters, digits and inner hyphens: a label of DNS (RFC 1123). */
-bool label_ok(struct bytes name);
+bool label_is_valid(struct bytes name);
 
 /* A valid shell variable name: letters, digits and _, not starting with a digit. */
 bool label_is_variable(struct bytes name);
@@ -17,7 +17,7 @@ bool label_is_variable(struct bytes name);
  * NAME/NAME/...: at least one name, none of them empty, "." or "..", and no control characters. Without symbolic links,
  * such a path stays below the directory in which it starts.
  */
-bool relpath_ok(struct bytes path);
+bool relpath_is_valid(struct bytes path);
 
 /* ---- stacks ---- */
 
@@ -40,7 +40,7 @@ bool relpath_ok(struct bytes path);
 /* A tag that every host has, with the host's name as the value. Swarm's constraints use the same key. */
 #define HOST_NAME_TAG "node.hostname"
 
-bool stack_name_ok(struct bytes name);
+bool stack_name_is_valid(struct bytes name);
 
 /* STACK-SERVICE as a DNS label: lowercase, with hyphens for other characters. A name over 63 bytes is shortened, and
  * ends with a hash. */

@@ -38,7 +38,7 @@ static size_t edit_distance(struct bytes a, struct bytes b)
     return last[b.len];
 }
 
-const char *nearest(struct bytes word, const char *const *words, size_t count)
+const char *nearest_word(struct bytes word, const char *const *words, size_t count)
 {
     const char *best = NULL;
     size_t best_distance = 3;

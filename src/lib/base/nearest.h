@@ -8,6 +8,6 @@
 
 /* Returns the nearest of `count` words, or the first in a tie. Returns NULL if every word needs more than two edits,
  * or edits to more than about a third of its letters. */
-const char *nearest(struct bytes word, const char *const *words, size_t count);
+const char *nearest_word(struct bytes word, const char *const *words, size_t count);
 
 #endif

@@ -29,7 +29,7 @@ uint32_t own_user_parse(struct bytes user)
     return own_user_is_dedicated((uint32_t)id) ? (uint32_t)id : 0;
 }
 
-uint32_t own_user_builtin(struct bytes service)
+uint32_t own_user_builtin_id(struct bytes service)
 {
     for (uint32_t i = 0; i < BUILTINS_N; i++) {
         if (bytes_equal_str(service, builtins[i]))

@@ -19,6 +19,6 @@ bool own_user_is_dedicated(uint32_t id);
 uint32_t own_user_parse(struct bytes user);
 
 /* Returns the id of a built-in service, or 0 for other services. */
-uint32_t own_user_builtin(struct bytes service);
+uint32_t own_user_builtin_id(struct bytes service);
 
 #endif

@@ -98,7 +98,7 @@ static bool matches_cluster(struct bytes word, struct bytes cluster)
     return bytes_equal_str(word, "*") || bytes_equal(word, cluster);
 }
 
-bool pattern_of_cluster(struct bytes text, struct bytes cluster, struct bytes *ret)
+bool pattern_strip_cluster(struct bytes text, struct bytes cluster, struct bytes *ret)
 {
     size_t at = find_cluster_suffix(text);
 

@@ -51,6 +51,6 @@ int pattern_parse(struct pattern *ret, struct bytes text);
 
 bool pattern_match(const struct pattern *p, const struct topic *t);
 /* If `text` is PATTERN@`cluster` or PATTERN@*, sets *ret to the part before the @. Otherwise returns false. */
-bool pattern_of_cluster(struct bytes text, struct bytes cluster, struct bytes *ret);
+bool pattern_strip_cluster(struct bytes text, struct bytes cluster, struct bytes *ret);
 
 #endif

@@ -23,8 +23,8 @@ void sorted_list_deinit(struct sorted_list *s)
 static bool begins_before(const struct sorted_chunk *chunk, const struct sorted_list_ops *ops,
                           const void *key)
 {
-    if (ops->order && (chunk->first != *(const uint64_t *)key || !ops->compare))
-        return chunk->first < *(const uint64_t *)key;
+    if (ops->order && (chunk->first_key != *(const uint64_t *)key || !ops->compare))
+        return chunk->first_key < *(const uint64_t *)key;
     return ops->compare(chunk->items[0], key) < 0;
 }
 
@@ -88,7 +88,7 @@ static uint32_t interpolation_search(const struct sorted_chunk *chunk,
                                      const struct sorted_list_ops *ops, const void *wanted,
                                      uint64_t end)
 {
-    uint64_t from = chunk->first, to = end, key = *(const uint64_t *)wanted;
+    uint64_t from = chunk->first_key, to = end, key = *(const uint64_t *)wanted;
     uint32_t low = 0, high = chunk->n;
 
     for (unsigned step = 0; low < high; step++) {
@@ -111,14 +111,14 @@ static uint32_t interpolation_search(const struct sorted_chunk *chunk,
     return low;
 }
 
-struct sorted_list_pos sorted_list_from(const struct sorted_list *s,
+struct sorted_list_pos sorted_list_seek(const struct sorted_list *s,
                                         const struct sorted_list_ops *ops, const void *key)
 {
     if (s->n == 0)
         return (struct sorted_list_pos){0};
     uint32_t i = find_chunk(s, ops, key);
     const struct sorted_chunk *chunk = &s->chunks[i];
-    uint64_t end = i + 1 < s->n ? chunk[1].first : UINT64_MAX;
+    uint64_t end = i + 1 < s->n ? chunk[1].first_key : UINT64_MAX;
     uint32_t at =
         ops->order ? interpolation_search(chunk, ops, key, end) : binary_search(chunk, ops, key);
 
@@ -158,7 +158,7 @@ static struct sorted_chunk *insert_chunk(struct sorted_list *s, uint32_t i, uint
 static void cache_first_key(struct sorted_chunk *chunk, const struct sorted_list_ops *ops)
 {
     if (ops->order && chunk->n > 0)
-        chunk->first = ops->order(chunk->items[0]);
+        chunk->first_key = ops->order(chunk->items[0]);
 }
 
 static uint64_t element_checksum(const struct sorted_list_ops *ops, const void *element)

@@ -30,7 +30,7 @@ struct sorted_list_ops {
 struct sorted_chunk {
     void **items;
     uint64_t checksum;
-    uint64_t first; /* order() of the first element, if that callback is set */
+    uint64_t first_key; /* order() of the first element, if that callback is set */
     uint32_t n, cap;
 };
 
@@ -47,14 +47,14 @@ struct sorted_list_pos {
 void sorted_list_deinit(struct sorted_list *s);
 
 /* Returns the lower bound: the position of the first element that is not less than the key. */
-struct sorted_list_pos sorted_list_from(const struct sorted_list *s,
+struct sorted_list_pos sorted_list_seek(const struct sorted_list *s,
                                         const struct sorted_list_ops *ops, const void *key);
 /* Returns NULL at the end. */
 void *sorted_list_at(const struct sorted_list *s, struct sorted_list_pos pos);
 /* Returns the next position. `pos` must not be the end. */
 struct sorted_list_pos sorted_list_next(const struct sorted_list *s, struct sorted_list_pos pos);
 
-/* Inserts before the element at `pos`, or at the end. `pos` must keep the list sorted: use sorted_list_from(), or a
+/* Inserts before the element at `pos`, or at the end. `pos` must keep the list sorted: use sorted_list_seek(), or a
  * position among equal elements. */
 void sorted_list_insert(struct sorted_list *s, const struct sorted_list_ops *ops,
                         struct sorted_list_pos pos, void *element);

@@ -7,7 +7,7 @@ static bool is_subject_char(uint8_t ch)
     return ch > ' ' && ch != 0x7f && ch != '"' && ch != '\\';
 }
 
-bool subject_ok(struct bytes subject)
+bool subject_is_valid(struct bytes subject)
 {
     size_t from = 0; /* start of the current word */
 
@@ -31,7 +31,7 @@ bool subject_ok(struct bytes subject)
     return true;
 }
 
-bool subject_of_pattern(struct buf *out, struct bytes pattern)
+bool subject_from_pattern(struct buf *out, struct bytes pattern)
 {
     bool ok = pattern.len && pattern.data[0] != '*' && pattern.data[0] != '#';
 
@@ -43,7 +43,7 @@ bool subject_of_pattern(struct buf *out, struct bytes pattern)
         ok = ok && c != '@' && c != '>' && (c != '#' || last);
         buf_byte(out, c == '/' ? '.' : c == '#' ? '>' : c);
     }
-    return ok && subject_ok(buf_bytes(out));
+    return ok && subject_is_valid(buf_bytes(out));
 }
 
 bool subject_is_stream(struct bytes name)
@@ -53,7 +53,7 @@ bool subject_is_stream(struct bytes name)
             name.data[k] == '/')
             return false;
     }
-    return subject_ok(name);
+    return subject_is_valid(name);
 }
 
 static struct bytes next_word(struct bytes *rest)

@@ -15,16 +15,16 @@ struct token_rate {
 };
 
 struct token_bucket { /* a zeroed bucket starts full */
-    bool used;
+    bool initialized;
     int64_t left_millionths;
-    kith_time at_us;
+    kith_time refilled_us;
 };
 
 /* Consumes `cost` units. Returns false instead if less than `reserve_permille` of the burst would remain. */
 bool token_bucket_take(struct token_bucket *b, struct token_rate rate, kith_time now_us,
                        uint32_t cost, uint32_t reserve_permille);
 /* True if token_bucket_take() would succeed. Consumes nothing. */
-bool token_bucket_has(struct token_bucket *b, struct token_rate rate, kith_time now_us,
-                      uint32_t cost, uint32_t reserve_permille);
+bool token_bucket_can_take(struct token_bucket *b, struct token_rate rate, kith_time now_us,
+                           uint32_t cost, uint32_t reserve_permille);
 
 #endif

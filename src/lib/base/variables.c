@@ -38,7 +38,7 @@ bool variable_next(struct bytes text, size_t from, struct variable *ret)
 
 #define SLOT_DIGITS 6 /* enough for any slot number */
 
-bool variable_slot(struct bytes arg, uint32_t *ret_slot, struct bytes *ret_port)
+bool variable_parse_slot(struct bytes arg, uint32_t *ret_slot, struct bytes *ret_port)
 {
     size_t dot = find_char(arg, 0, '.');
     uint64_t slot;

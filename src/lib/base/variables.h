@@ -21,6 +21,6 @@ struct variable {
 bool variable_next(struct bytes text, size_t from, struct variable *ret);
 
 /* Parses the argument N.PORT of ${slot.N.PORT}. Returns false if it is malformed. */
-bool variable_slot(struct bytes arg, uint32_t *ret_slot, struct bytes *ret_port);
+bool variable_parse_slot(struct bytes arg, uint32_t *ret_slot, struct bytes *ret_port);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "lib/base/ascii.h"
 
-bool volume_name_ok(struct bytes name)
+bool volume_name_is_valid(struct bytes name)
 {
     for (size_t i = 0; i < name.len; i++) {
         uint8_t c = name.data[i];
@@ -40,13 +40,13 @@ bool volume_directory_is_current(struct bytes name)
     return bytes_equal_str(volume_directory_slot(name), VOLUME_DIRECTORY_SLOT);
 }
 
-bool volume_reference_ok(struct bytes name)
+bool volume_ref_is_valid(struct bytes name)
 {
-    return volume_name_ok(volume_directory_service(name)) &&
-           (!volume_is_directory(name) || volume_name_ok(volume_directory_slot(name)));
+    return volume_name_is_valid(volume_directory_service(name)) &&
+           (!volume_is_directory(name) || volume_name_is_valid(volume_directory_slot(name)));
 }
 
-bool blob_digest_ok(struct bytes digest)
+bool blob_digest_is_valid(struct bytes digest)
 {
     for (size_t i = 0; i < digest.len; i++) {
         if (!ascii_is_digit(digest.data[i]) && (digest.data[i] < 'a' || digest.data[i] > 'f'))

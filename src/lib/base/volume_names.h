@@ -16,14 +16,14 @@
 
 #define BLOB_DIGEST_LEN 64
 
-bool volume_name_ok(struct bytes name);
+bool volume_name_is_valid(struct bytes name);
 
 /* A data directory that is a volume (core/control/storage/directory_volumes.h) is named after its path below DATA/data:
  * SERVICE/0, or SERVICE/0.old-ID once an empty one has replaced it. */
 #define VOLUME_DIRECTORY_SLOT "0"
 
 /* True for a valid name of either a named volume or a directory volume. */
-bool volume_reference_ok(struct bytes name);
+bool volume_ref_is_valid(struct bytes name);
 bool volume_is_directory(struct bytes name);
 /* The parts before and after the slash. */
 struct bytes volume_directory_service(struct bytes name);
@@ -32,7 +32,7 @@ struct bytes volume_directory_slot(struct bytes name);
 bool volume_directory_is_current(struct bytes name);
 
 /* SHA-256 in lower case hexadecimal digits. */
-bool blob_digest_ok(struct bytes digest);
+bool blob_digest_is_valid(struct bytes digest);
 
 /* Derives a stand-in lineage (the id of a data directory's history) from a valid digest, for code that treats a blob
  * like a data directory. */

@@ -6,15 +6,15 @@
 #define ERA_DAYS 146097
 #define TO_1970  719468
 
-int64_t civil_floor(int64_t a, int64_t b)
+int64_t civil_floor_div(int64_t a, int64_t b)
 {
     return a / b - (a % b < 0);
 }
 
-int64_t civil_days(struct civil date)
+int64_t civil_to_days(struct civil date)
 {
     int64_t year = date.year - (date.month <= 2);
-    int64_t era = civil_floor(year, 400);
+    int64_t era = civil_floor_div(year, 400);
     int64_t year_of_era = year - era * 400;
     int64_t month = (date.month + 9) % 12;
     int64_t day_of_year = (153 * month + 2) / 5 + date.day - 1;
@@ -23,9 +23,9 @@ int64_t civil_days(struct civil date)
            TO_1970;
 }
 
-struct civil civil_of(int64_t days)
+struct civil civil_from_days(int64_t days)
 {
-    int64_t era = civil_floor(days + TO_1970, ERA_DAYS);
+    int64_t era = civil_floor_div(days + TO_1970, ERA_DAYS);
     int64_t day = days + TO_1970 - era * ERA_DAYS;
     int64_t year = (day - day / 1460 + day / 36524 - day / 146096) / 365;
     int64_t day_of_year = day - (365 * year + year / 4 - year / 100);
@@ -39,14 +39,14 @@ struct civil civil_of(int64_t days)
 
 uint32_t civil_weekday(int64_t days)
 {
-    return (uint32_t)(days + 4 - 7 * civil_floor(days + 4, 7));
+    return (uint32_t)(days + 4 - 7 * civil_floor_div(days + 4, 7));
 }
 
 void civil_print(struct buf *out, int64_t ms)
 {
-    int64_t seconds = civil_floor(ms, 1000), days = civil_floor(seconds, CIVIL_DAY);
+    int64_t seconds = civil_floor_div(ms, 1000), days = civil_floor_div(seconds, CIVIL_DAY);
     unsigned second_of_day = (unsigned)(seconds - days * CIVIL_DAY);
-    struct civil date = civil_of(days);
+    struct civil date = civil_from_days(days);
 
     buf_printf(out, "%04lld-%02u-%02u %02u:%02u:%02u UTC", (long long)date.year, date.month,
                date.day, second_of_day / 3600, second_of_day / 60 % 60, second_of_day % 60);
@@ -107,7 +107,7 @@ bool civil_read_time(struct bytes t, int64_t *ret_ms)
     if (!read_zone(t, at, &zone) || month < 1 || month > 12 || day < 1 || day > 31 || h > 23 ||
         m > 59 || s > 60)
         return false;
-    int64_t days = civil_days((struct civil){year, (uint32_t)month, (uint32_t)day});
+    int64_t days = civil_to_days((struct civil){year, (uint32_t)month, (uint32_t)day});
 
     *ret_ms = ((days * CIVIL_DAY) + (h * 60 + m - zone) * 60 + s) * 1000 + ms;
     return true;

@@ -13,10 +13,10 @@ struct civil {
     uint32_t month, day; /* 1-based */
 };
 
-int64_t civil_days(struct civil date);
-struct civil civil_of(int64_t days);
-uint32_t civil_weekday(int64_t days);      /* 0 is Sunday */
-int64_t civil_floor(int64_t a, int64_t b); /* a / b, rounded down; b > 0 */
+int64_t civil_to_days(struct civil date);
+struct civil civil_from_days(int64_t days);
+uint32_t civil_weekday(int64_t days);          /* 0 is Sunday */
+int64_t civil_floor_div(int64_t a, int64_t b); /* a / b, rounded down; b > 0 */
 /* Prints Unix milliseconds as "2026-12-24 03:00:00 UTC". */
 void civil_print(struct buf *out, int64_t ms);
 /*

@@ -160,7 +160,7 @@ const char *cron_parse(struct cron *ret, struct bytes text)
 
 static bool matches_day(const struct cron *c, int64_t day)
 {
-    struct civil date = civil_of(day);
+    struct civil date = civil_from_days(day);
     bool in_month = c->days >> date.day & 1, in_week = c->weekdays >> civil_weekday(day) & 1;
 
     if (!(c->months >> date.month & 1))
@@ -179,7 +179,7 @@ static uint32_t next_matching_minute(const struct cron *c, uint32_t minute)
 /* Returns the first matching local time at or after `local_s`, or INT64_MAX. */
 static int64_t next_local_match(const struct cron *c, int64_t local_s)
 {
-    int64_t minutes = -civil_floor(-local_s, 60), day = civil_floor(minutes, 1440);
+    int64_t minutes = -civil_floor_div(-local_s, 60), day = civil_floor_div(minutes, 1440);
     uint32_t minute = (uint32_t)(minutes - 1440 * day);
 
     for (int64_t last = day + DAYS_MAX; day < last; day++, minute = 0) {
@@ -208,8 +208,8 @@ int64_t cron_next(const struct cron *c, const struct tz *z, int64_t after_s)
         return next_elapsed(c, z, after_s + 1);
     int64_t local_s = next_local_match(c, after_s + tz_span(z, after_s).offset_s);
 
-    while (local_s != INT64_MAX && tz_instant(z, local_s) <= after_s)
+    while (local_s != INT64_MAX && tz_local_to_utc(z, local_s) <= after_s)
         /* Already past, or the second occurrence of a repeated time. */
         local_s = next_local_match(c, local_s + 60);
-    return local_s == INT64_MAX ? INT64_MAX : tz_instant(z, local_s);
+    return local_s == INT64_MAX ? INT64_MAX : tz_local_to_utc(z, local_s);
 }

@@ -16,7 +16,7 @@ struct transition {
 };
 
 struct tz {
-    int32_t first_s; /* offset before the first transition */
+    int32_t initial_offset_s; /* offset before the first transition */
     /* `rule` applies after the last transition; otherwise that transition's offset does. */
     bool has_rule;
     struct tz_rule rule;
@@ -43,7 +43,7 @@ struct header {
     uint32_t utc, standard, leaps, changes, types, chars;
 };
 
-static uint64_t big_endian(const uint8_t *at, size_t len)
+static uint64_t read_big_endian(const uint8_t *at, size_t len)
 {
     uint64_t n = 0;
 
@@ -62,7 +62,7 @@ static bool read_header(struct header *ret, struct bytes file)
         return false;
     ret->version = file.data[4];
     for (size_t i = 0; i < sizeof(counts) / sizeof(*counts); i++) {
-        *counts[i] = (uint32_t)big_endian(file.data + 20 + 4 * i, 4);
+        *counts[i] = (uint32_t)read_big_endian(file.data + 20 + 4 * i, 4);
         if (*counts[i] > TZ_FILE_MAX)
             return false;
     }
@@ -85,20 +85,21 @@ static struct bytes skip_bytes(struct bytes b, size_t len)
 
 static int32_t offset_of(const uint8_t *types, uint32_t type)
 {
-    return (int32_t)(uint32_t)big_endian(types + type * TYPE_LEN, 4);
+    return (int32_t)(uint32_t)read_big_endian(types + type * TYPE_LEN, 4);
 }
 
 static bool read_changes(struct tz *z, const struct header *h, const uint8_t *at)
 {
     const uint8_t *kinds = at + 8 * h->changes, *types = kinds + h->changes;
 
-    z->first_s = offset_of(types, 0);
+    z->initial_offset_s = offset_of(types, 0);
     for (uint32_t i = 0; i < h->changes; i++) {
         struct transition *c = &z->changes[i];
 
         if (kinds[i] >= h->types)
             return false;
-        *c = (struct transition){(int64_t)big_endian(at + 8 * i, 8), offset_of(types, kinds[i])};
+        *c = (struct transition){(int64_t)read_big_endian(at + 8 * i, 8),
+                                 offset_of(types, kinds[i])};
         if (i > 0 && c->at_s <= c[-1].at_s)
             return false;
     }
@@ -177,7 +178,7 @@ struct tz_span tz_span(const struct tz *z, int64_t at_s)
     if (n == z->changes_n && z->has_rule)
         span = tz_rule_span(&z->rule, at_s);
     else
-        span.offset_s = n ? z->changes[n - 1].offset_s : z->first_s;
+        span.offset_s = n ? z->changes[n - 1].offset_s : z->initial_offset_s;
     if (n && span.from_s < z->changes[n - 1].at_s)
         span.from_s = z->changes[n - 1].at_s;
     if (n < z->changes_n)
@@ -185,7 +186,7 @@ struct tz_span tz_span(const struct tz *z, int64_t at_s)
     return span;
 }
 
-int64_t tz_instant(const struct tz *z, int64_t local_s)
+int64_t tz_local_to_utc(const struct tz *z, int64_t local_s)
 {
     /* No zone is more than a day from UTC, and no transition has moved clocks by more than a day. */
     struct tz_span span = tz_span(z, local_s - 2 * CIVIL_DAY);

@@ -29,6 +29,6 @@ struct tz_span tz_span(const struct tz *z, int64_t at_s);
 
 /* Returns the first instant at which clocks show a local time. For a time that is skipped when clocks go forward,
  * returns the instant of that transition. */
-int64_t tz_instant(const struct tz *z, int64_t local_s);
+int64_t tz_local_to_utc(const struct tz *z, int64_t local_s);
 
 #endif

@@ -118,13 +118,14 @@ bool tz_rule_parse(struct tz_rule *ret, struct bytes text)
 
 static bool is_leap(int64_t year)
 {
-    return civil_days((struct civil){year, 3, 1}) - civil_days((struct civil){year, 2, 28}) == 2;
+    return civil_to_days((struct civil){year, 3, 1}) - civil_to_days((struct civil){year, 2, 28}) ==
+           2;
 }
 
 /* Returns the day of the transition in `year`, in days since 1970. */
 static int64_t transition_day(const struct tz_change *c, int64_t year)
 {
-    int64_t first = civil_days((struct civil){year, c->kind == 'M' ? c->month : 1, 1});
+    int64_t first = civil_to_days((struct civil){year, c->kind == 'M' ? c->month : 1, 1});
 
     if (c->kind == 'D')
         return first + c->day;
@@ -132,7 +133,7 @@ static int64_t transition_day(const struct tz_change *c, int64_t year)
         return first + c->day - 1 + (c->day >= 60 && is_leap(year));
     int64_t day = first + (c->day + 7 - civil_weekday(first)) % 7 + 7 * (c->week - 1);
 
-    while (civil_of(day).month != c->month) /* week 5 means the last week */
+    while (civil_from_days(day).month != c->month) /* week 5 means the last week */
         day -= 7;
     return day;
 }
@@ -151,7 +152,7 @@ static void apply_transition(struct tz_span *span, int64_t now_s, int64_t at_s, 
 struct tz_span tz_rule_span(const struct tz_rule *r, int64_t at_s)
 {
     struct tz_span span = {.from_s = INT64_MIN, .until_s = INT64_MAX, .offset_s = r->offset_s};
-    int64_t year = civil_of(civil_floor(at_s, CIVIL_DAY)).year;
+    int64_t year = civil_from_days(civil_floor_div(at_s, CIVIL_DAY)).year;
 
     if (r->offset_s == r->dst_offset_s)
         return span;

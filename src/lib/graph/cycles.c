@@ -25,8 +25,8 @@ struct tarjan {
     struct visit *visits;
     struct frame *frames;
     size_t depth;
-    struct node **open; /* Tarjan's stack: visited nodes without a component */
-    size_t open_count;
+    struct node **stack; /* Tarjan's stack: visited nodes without a component */
+    size_t stack_count;
     uint32_t next_number;
     struct graph_component *components;
     size_t component_count;
@@ -42,7 +42,7 @@ static void discover_node(struct tarjan *t, struct node *node)
     struct visit *visit = visit_of(t, node);
 
     visit->number = visit->low = t->next_number++;
-    t->open[t->open_count++] = node;
+    t->stack[t->stack_count++] = node;
     t->frames[t->depth++] = (struct frame){node, TREE_FIRST(out_tree, &node->out)};
 }
 
@@ -71,24 +71,24 @@ static uint32_t component_level(struct tarjan *t, struct node **members, size_t 
 /* Pops the stack down to `root`, as one component. */
 static void close_component(struct tarjan *t, const struct node *root)
 {
-    size_t first = t->open_count;
+    size_t first = t->stack_count;
 
     do {
         first--;
-    } while (t->open[first] != root);
+    } while (t->stack[first] != root);
 
-    size_t count = t->open_count - first;
+    size_t count = t->stack_count - first;
     struct ulid *ids = arena_array(t->mem, count, sizeof(*ids));
-    uint32_t level = component_level(t, t->open + first, count);
+    uint32_t level = component_level(t, t->stack + first, count);
 
     for (size_t i = 0; i < count; i++) {
-        ids[i] = t->open[first + i]->id;
-        visit_of(t, t->open[first + i])->component = (uint32_t)t->component_count;
+        ids[i] = t->stack[first + i]->id;
+        visit_of(t, t->stack[first + i])->component = (uint32_t)t->component_count;
     }
     qsort(ids, count, sizeof(*ids), compare_ulid);
     t->components[t->component_count++] =
         (struct graph_component){.members = {.ids = ids, .count = count}, .level = level};
-    t->open_count = first;
+    t->stack_count = first;
 }
 
 static void update_lowlink(struct visit *visit, uint32_t number)
@@ -146,7 +146,7 @@ struct graph_components graph_components(const struct graph *g, struct arena *me
         .mem = mem,
         .visits = arena_array(mem, count, sizeof(struct visit)),
         .frames = arena_array(mem, count, sizeof(struct frame)),
-        .open = arena_array(mem, count, sizeof(struct node *)),
+        .stack = arena_array(mem, count, sizeof(struct node *)),
         .components = arena_array(mem, count, sizeof(struct graph_component)),
     };
     struct node_tree tree = g->nodes;

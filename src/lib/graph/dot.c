@@ -60,8 +60,8 @@ static void put_edges(struct buf *out, struct node *node)
     }
 }
 
-void graph_dot(const struct graph *g, const struct graph_label *labels, size_t count,
-               struct buf *out)
+void graph_write_dot(const struct graph *g, const struct graph_label *labels, size_t count,
+                     struct buf *out)
 {
     struct graph_label *sorted = mem_copy(labels, count * sizeof(*labels));
     struct node_tree tree = g->nodes;

@@ -14,7 +14,7 @@ struct graph_label {
 };
 
 /* Nodes without a label are shown by their id; labels of unknown nodes are ignored. */
-void graph_dot(const struct graph *g, const struct graph_label *labels, size_t count,
-               struct buf *out);
+void graph_write_dot(const struct graph *g, const struct graph_label *labels, size_t count,
+                     struct buf *out);
 
 #endif

@@ -62,7 +62,7 @@ static struct node *add_node(struct graph *g, const struct ulid *id)
 
     node->id = *id;
     TREE_INSERT(node_tree, &g->nodes, node);
-    order_add(g, node);
+    order_add_node(g, node);
     g->node_count++;
     g->changes++;
     return node;
@@ -104,7 +104,7 @@ struct graph_ids graph_nodes(const struct graph *g, struct arena *mem)
 
 static void try_activate(struct graph *g, struct edge *edge)
 {
-    if (order_insert(g, edge->from, edge->to))
+    if (order_insert_edge(g, edge->from, edge->to))
         return;
     edge->held = false;
     g->held_count--;

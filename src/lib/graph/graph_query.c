@@ -135,7 +135,7 @@ static void mark_reached(struct node **nodes, size_t count, struct node *start,
                          enum direction direction, struct arena *mem)
 {
     struct node **queue = arena_array(mem, count, sizeof(struct node *));
-    struct node **near = arena_array(mem, count, sizeof(struct node *));
+    struct node **neighbours = arena_array(mem, count, sizeof(struct node *));
     size_t queued = 0;
 
     for (size_t i = 0; i < count; i++)
@@ -143,13 +143,13 @@ static void mark_reached(struct node **nodes, size_t count, struct node *start,
     start->index = 1;
     queue[queued++] = start;
     for (size_t i = 0; i < queued; i++) {
-        size_t found = collect_neighbours(queue[i], direction, near);
+        size_t found = collect_neighbours(queue[i], direction, neighbours);
 
         for (size_t k = 0; k < found; k++) {
-            if (near[k]->index)
+            if (neighbours[k]->index)
                 continue;
-            near[k]->index = 1;
-            queue[queued++] = near[k];
+            neighbours[k]->index = 1;
+            queue[queued++] = neighbours[k];
         }
     }
 }
@@ -173,12 +173,14 @@ static struct graph_ids list_reachable(const struct graph *g, const struct ulid 
     return (struct graph_ids){.ids = ids, .count = count};
 }
 
-struct graph_ids graph_impact(const struct graph *g, const struct ulid *id, struct arena *mem)
+struct graph_ids graph_all_dependants(const struct graph *g, const struct ulid *id,
+                                      struct arena *mem)
 {
     return list_reachable(g, id, DEPENDANTS, mem);
 }
 
-struct graph_ids graph_requirements(const struct graph *g, const struct ulid *id, struct arena *mem)
+struct graph_ids graph_all_dependencies(const struct graph *g, const struct ulid *id,
+                                        struct arena *mem)
 {
     return list_reachable(g, id, DEPENDENCIES, mem);
 }

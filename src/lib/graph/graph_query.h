@@ -24,11 +24,12 @@ struct graph_ids graph_start_order(const struct graph *g, struct arena *mem);
 struct graph_ids graph_stop_order(const struct graph *g, struct arena *mem);
 
 /* Returns the node's transitive dependants, in start order, excluding the node. */
-struct graph_ids graph_impact(const struct graph *g, const struct ulid *id, struct arena *mem);
+struct graph_ids graph_all_dependants(const struct graph *g, const struct ulid *id,
+                                      struct arena *mem);
 
 /* Returns the node's transitive dependencies, in start order, excluding the node. */
-struct graph_ids graph_requirements(const struct graph *g, const struct ulid *id,
-                                    struct arena *mem);
+struct graph_ids graph_all_dependencies(const struct graph *g, const struct ulid *id,
+                                        struct arena *mem);
 
 /* The direct neighbours, by id. */
 struct graph_ids graph_dependencies(const struct graph *g, const struct ulid *id,

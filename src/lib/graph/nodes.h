@@ -31,10 +31,10 @@ struct node {
     TREE_ENTRY(node) by_id;
     struct out_tree out;
     struct in_tree in;
-    uint64_t position; /* in the topological order; greater than those of its dependencies */
-    uint64_t mark;     /* number of the last search of order.c that visited it */
-    uint32_t index;    /* scratch space for graph_query.c and cycles.c */
-    uint32_t level;    /* scratch space for graph_query.c */
+    uint64_t position;  /* in the topological order; greater than those of its dependencies */
+    uint64_t search_id; /* number of the last search of order.c that visited it */
+    uint32_t index;     /* scratch space for graph_query.c and cycles.c */
+    uint32_t level;     /* scratch space for graph_query.c */
 };
 
 TREE_HEAD(node_tree, node);
@@ -53,7 +53,7 @@ struct graph {
     size_t held_count;
     uint64_t changes;
     uint64_t last_position;
-    uint64_t mark;          /* number of the current search of order.c */
+    uint64_t search_id;     /* number of the current search of order.c */
     struct node_list later; /* scratch space for order.c, kept to reuse the memory */
     struct node_list earlier;
     uint64_t *positions;

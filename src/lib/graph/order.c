@@ -25,9 +25,9 @@ static void push_node(struct node_list *list, struct node *node)
 
 static void visit_node(struct graph *g, struct node_list *list, struct node *node)
 {
-    if (node->mark == g->mark)
+    if (node->search_id == g->search_id)
         return;
-    node->mark = g->mark;
+    node->search_id = g->search_id;
     push_node(list, node);
 }
 
@@ -37,7 +37,7 @@ static int find_later(struct graph *g, struct node *from, const struct node *to)
     struct node_list *list = &g->later;
     struct edge *edge;
 
-    g->mark++;
+    g->search_id++;
     list->count = 0;
     visit_node(g, list, from);
     for (size_t i = 0; i < list->count; i++) {
@@ -58,7 +58,7 @@ static void find_earlier(struct graph *g, const struct node *from, struct node *
     struct node_list *list = &g->earlier;
     struct edge *edge;
 
-    g->mark++;
+    g->search_id++;
     list->count = 0;
     visit_node(g, list, to);
     for (size_t i = 0; i < list->count; i++) {
@@ -115,12 +115,12 @@ static void reassign_positions(struct graph *g)
         g->later.items[i]->position = *position++;
 }
 
-void order_add(struct graph *g, struct node *node)
+void order_add_node(struct graph *g, struct node *node)
 {
     node->position = ++g->last_position;
 }
 
-int order_insert(struct graph *g, struct node *from, struct node *to)
+int order_insert_edge(struct graph *g, struct node *from, struct node *to)
 {
     if (from == to)
         return ORDER_CYCLE;

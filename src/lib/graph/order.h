@@ -12,11 +12,11 @@
 enum { ORDER_CYCLE = 1 };
 
 /* Appends a new node, which has no edges yet, to the order. */
-void order_add(struct graph *g, struct node *node);
+void order_add_node(struct graph *g, struct node *node);
 
 /* Reorders nodes so that `from` can depend on `to`, and returns 0. Returns ORDER_CYCLE, changing nothing, if the
  * edge would close a cycle. */
-int order_insert(struct graph *g, struct node *from, struct node *to);
+int order_insert_edge(struct graph *g, struct node *from, struct node *to);
 
 void order_deinit(struct graph *g);
 

@@ -26,14 +26,14 @@ static json_t *verbatim_new(struct bytes token)
     return ret;
 }
 
-static struct bytes token_of(const char *text)
+static struct bytes verbatim_token(const char *text)
 {
     return text && (uint8_t)text[0] == VERBATIM ? bytes_str(text + 1) : (struct bytes){0};
 }
 
 struct bytes json_exact_token(const json_t *value)
 {
-    return token_of(json_string_value(value));
+    return verbatim_token(json_string_value(value));
 }
 
 /* Returns the code unit of the \uXXXX escape at this offset, or -1. */
@@ -112,10 +112,10 @@ static size_t consume_run(struct reader *r, const char *of)
 }
 
 /* Skips white space first. */
-static bool consume_mark(struct reader *r, const char *mark)
+static bool consume_delimiter(struct reader *r, const char *delimiter)
 {
     (void)consume_run(r, SPACE);
-    return consume_byte(r, mark);
+    return consume_byte(r, delimiter);
 }
 
 static struct bytes consumed_since(const struct reader *r, size_t from)
@@ -132,7 +132,7 @@ static json_t *read_number(struct reader *r)
     (void)consume_byte(r, "-");
     if (!consume_byte(r, "0") && !consume_run(r, digits))
         return set_error(r, "a value is expected");
-    size_t whole_end = r->at;
+    size_t integer_end = r->at;
 
     if (consume_byte(r, ".") && !consume_run(r, digits))
         return set_error(r, "a digit is expected");
@@ -143,7 +143,7 @@ static json_t *read_number(struct reader *r)
     }
     struct bytes token = consumed_since(r, from);
 
-    if (r->at > whole_end || token.len >= sizeof(text) || bytes_equal_str(token, "-0"))
+    if (r->at > integer_end || token.len >= sizeof(text) || bytes_equal_str(token, "-0"))
         return verbatim_new(token);
     snprintf(text, sizeof(text), BYTES_FMT, BYTES_ARG(token));
     errno = 0;
@@ -192,13 +192,13 @@ static json_t *read_value(struct reader *r, unsigned depth);
 static bool read_member(struct reader *r, json_t *object, unsigned depth)
 {
     json_t *name =
-        consume_mark(r, "\"") ? read_string(r) : set_error(r, "a name in quotes is expected");
+        consume_delimiter(r, "\"") ? read_string(r) : set_error(r, "a name in quotes is expected");
     json_t *value = NULL;
 
     if (name && r->rejects_duplicates && json_object_get(object, json_string_value(name)))
         (void)set_error(r, "duplicate object key");
     else if (name)
-        value = consume_mark(r, ":") ? read_value(r, depth) : set_error(r, "':' is expected");
+        value = consume_delimiter(r, ":") ? read_value(r, depth) : set_error(r, "':' is expected");
     if (value)
         json_object_set_new_nocheck(object, json_string_value(name), value);
     json_decref(name);
@@ -207,30 +207,30 @@ static bool read_member(struct reader *r, json_t *object, unsigned depth)
 
 /* Call after the opening bracket. Takes ownership of `items`, an empty array or object. */
 /* NOLINTNEXTLINE(misc-no-recursion): JSON_EXACT_DEPTH_MAX at most */
-static json_t *read_items(struct reader *r, json_t *all, unsigned depth)
+static json_t *read_items(struct reader *r, json_t *items, unsigned depth)
 {
-    bool array = json_is_array(all), more = !consume_mark(r, array ? "]" : "}");
+    bool array = json_is_array(items), more = !consume_delimiter(r, array ? "]" : "}");
 
     if (depth > JSON_EXACT_DEPTH_MAX)
         r->why = "it is nested more than 2048 levels deep";
     while (more && !r->why) {
-        if (array ? json_array_append_new(all, read_value(r, depth)) != 0
-                  : !read_member(r, all, depth))
+        if (array ? json_array_append_new(items, read_value(r, depth)) != 0
+                  : !read_member(r, items, depth))
             break;
-        more = consume_mark(r, ",");
-        if (!more && !consume_mark(r, array ? "]" : "}"))
+        more = consume_delimiter(r, ",");
+        if (!more && !consume_delimiter(r, array ? "]" : "}"))
             (void)set_error(r, array ? "',' or ']' is expected" : "',' or '}' is expected");
     }
     if (!r->why)
-        return all;
-    json_decref(all);
+        return items;
+    json_decref(items);
     return NULL;
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): JSON_EXACT_DEPTH_MAX at most */
 static json_t *read_value(struct reader *r, unsigned depth)
 {
-    if (consume_mark(r, "\""))
+    if (consume_delimiter(r, "\""))
         return read_string(r);
     if (consume_byte(r, "["))
         return read_items(r, json_array(), depth + 1);
@@ -298,7 +298,7 @@ static int compare_names(const void *a, const void *b)
 }
 
 /* The caller frees the array. */
-static const char **names_of(const json_t *object, bool sorted)
+static const char **list_member_names(const json_t *object, bool sorted)
 {
     const char **names = mem_alloc((json_object_size(object) + 1) * sizeof(*names)), *name;
     size_t n = 0;
@@ -319,7 +319,8 @@ static void write_value(struct buf *out, const json_t *value, size_t flags, unsi
         write_scalar(out, value, flags);
         return;
     }
-    const char **names = json_is_object(value) ? names_of(value, flags & JSON_SORT_KEYS) : NULL;
+    const char **names =
+        json_is_object(value) ? list_member_names(value, flags & JSON_SORT_KEYS) : NULL;
 
     buf_byte(out, names ? '{' : '[');
     for (size_t i = 0; i < n; i++) {
@@ -352,7 +353,7 @@ static bool has_verbatim_name(const json_t *value)
     }
     json_object_foreach((json_t *)(uintptr_t)value, name, member)
     {
-        if (token_of(name).len || has_verbatim_name(member))
+        if (verbatim_token(name).len || has_verbatim_name(member))
             return true;
     }
     return false;
@@ -401,7 +402,7 @@ json_t *json_exact_approximate(const json_t *value)
         json_array_append_new(ret, json_exact_approximate(json_array_get(value, i)));
     json_object_foreach((json_t *)(uintptr_t)value, name, member)
     {
-        token = token_of(name);
+        token = verbatim_token(name);
         json_t *decoded = token.len ? approximate_token(token, /* keep_nul= */ false) : NULL;
 
         json_object_set_new(ret, decoded ? json_string_value(decoded) : name,

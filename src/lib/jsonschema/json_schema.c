@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SHOWN_MAX 60 /* maximum bytes of a value in an error message */
+#define EXCERPT_MAX 60 /* maximum bytes of a value in an error message */
 
 static int compare_json(const struct schema_node *a, const struct schema_node *b)
 {
@@ -29,7 +29,7 @@ struct schema_node *schema_node(const struct json_schema *s, const json_t *json)
                      &(struct schema_node){.json = json});
 }
 
-const struct regex *schema_pattern(const struct json_schema *s, struct bytes text)
+const struct regex *schema_find_pattern(const struct json_schema *s, struct bytes text)
 {
     return TREE_FIND(regex_tree, (struct regex_tree *)(uintptr_t)&s->patterns,
                      &(struct schema_regex){.text = text})
@@ -38,7 +38,7 @@ const struct regex *schema_pattern(const struct json_schema *s, struct bytes tex
 
 /* ---- compilation ---- */
 
-static bool has_keyword(const struct schema_keyword *k, enum json_schema_draft draft)
+static bool is_in_draft(const struct schema_keyword *k, enum json_schema_draft draft)
 {
     return k->draft == ANY_DRAFT || (k->draft == ONLY_7) == (draft == JSON_SCHEMA_DRAFT_7);
 }
@@ -53,19 +53,19 @@ static bool for_each_subschema(struct json_schema *s, const struct schema_keywor
     const char *pointer = k->name, *key;
     json_t *schema;
 
-    if ((k->inside & INSIDE_LIST) && json_is_array(value)) {
+    if ((k->contents & INSIDE_LIST) && json_is_array(value)) {
         for (size_t i = 0; i < json_array_size(value); i++) {
             if (!each(s, json_array_get(value, i), node,
                       arena_printf(&s->mem, "%s/%zu", pointer, i), why))
                 return false;
         }
-    } else if ((k->inside & INSIDE_MAP) && json_is_object(value)) {
+    } else if ((k->contents & INSIDE_MAP) && json_is_object(value)) {
         json_object_foreach((json_t *)(uintptr_t)value, key, schema)
         {
             if (!each(s, schema, node, arena_printf(&s->mem, "%s/%s", pointer, key), why))
                 return false;
         }
-    } else if (k->inside & INSIDE_ONE) {
+    } else if (k->contents & INSIDE_ONE) {
         return each(s, value, node, pointer, why);
     }
     return true;
@@ -89,7 +89,7 @@ bool schema_add(struct json_schema *s, const json_t *json, const char *base, con
         return false;
     }
     *node = (struct schema_node){.json = json,
-                                 .base = schema_base(s, json, base),
+                                 .base = schema_base_uri(s, json, base),
                                  .pointer = arena_str(&s->mem, bytes_str(pointer))};
     if (TREE_INSERT(node_by_json, &s->nodes, node))
         return true; /* already added through a reference */
@@ -99,7 +99,7 @@ bool schema_add(struct json_schema *s, const json_t *json, const char *base, con
     for (const struct schema_keyword *k = schema_keywords; k->name; k++) {
         const json_t *value = json_object_get(json, k->name);
 
-        if (value && has_keyword(k, s->draft) &&
+        if (value && is_in_draft(k, s->draft) &&
             !for_each_subschema(s, k, value, node, why, add_subschema))
             return false;
     }
@@ -137,7 +137,7 @@ static bool add_patterns(struct json_schema *s, const struct schema_node *node,
         return add_pattern(
             s, node, bytes_of(json_string_value(rule->value), json_string_length(rule->value)),
             why);
-    if (rule->keyword->inside & INSIDE_PATTERNS) {
+    if (rule->keyword->contents & INSIDE_PATTERNS) {
         json_object_foreach((json_t *)(uintptr_t)rule->value, key, schema)
         {
             if (!add_pattern(s, node, bytes_str(key), why))
@@ -155,10 +155,10 @@ static bool read_rules(struct json_schema *s, struct schema_node *node, struct b
     node->rules = arena_array(&s->mem, json_object_size(node->json) + 1, sizeof(*node->rules));
     for (const struct schema_keyword *k = schema_keywords; k->name; k++) {
         struct schema_rule *rule = &node->rules[node->rules_n];
-        bool refers = k->inside & INSIDE_REFERENCE;
+        bool refers = k->contents & INSIDE_REFERENCE;
 
         *rule = (struct schema_rule){.keyword = k, .value = json_object_get(node->json, k->name)};
-        if (!rule->value || !k->check || !has_keyword(k, s->draft) || (ref_only && !refers))
+        if (!rule->value || !k->check || !is_in_draft(k, s->draft) || (ref_only && !refers))
             continue;
         s->tracks_evaluated = s->tracks_evaluated || strncmp(k->name, "unevaluated", 11) == 0;
         if (!add_patterns(s, node, rule, why) || (refers && !schema_resolve(s, node, rule, why)))
@@ -184,26 +184,26 @@ static bool check_subschema_cycles(struct json_schema *s, const json_t *schema,
 /* Depth-first search. Returns false if the subschemas that apply to the same value form a cycle or nest too deeply. */
 static bool check_cycles(struct json_schema *s, struct schema_node *node, struct buf *why)
 {
-    if (node->walk == SCHEMA_OPEN)
+    if (node->walk == SCHEMA_VISITING)
         buf_printf(why, "#%s: it refers to itself endlessly for the same value", node->pointer);
-    else if (node->walk == SCHEMA_NEW && s->open_n == JSON_SCHEMA_DEPTH)
+    else if (node->walk == SCHEMA_UNVISITED && s->dfs_depth == JSON_SCHEMA_DEPTH)
         buf_printf(why, "#%s: more than %u schemas of one value lead there", node->pointer,
                    JSON_SCHEMA_DEPTH);
-    if (node->walk != SCHEMA_NEW || s->open_n == JSON_SCHEMA_DEPTH)
-        return node->walk == SCHEMA_CLOSED;
-    node->walk = SCHEMA_OPEN;
-    s->open_n++;
+    if (node->walk != SCHEMA_UNVISITED || s->dfs_depth == JSON_SCHEMA_DEPTH)
+        return node->walk == SCHEMA_VISITED;
+    node->walk = SCHEMA_VISITING;
+    s->dfs_depth++;
     for (size_t i = 0; i < node->rules_n; i++) {
         const struct schema_rule *r = &node->rules[i];
 
         if (r->target && !check_subschema_cycles(s, r->target, node, "", why))
             return false;
-        if ((r->keyword->inside & INSIDE_IN_PLACE) &&
+        if ((r->keyword->contents & INSIDE_IN_PLACE) &&
             !for_each_subschema(s, r->keyword, r->value, node, why, check_subschema_cycles))
             return false;
     }
-    node->walk = SCHEMA_CLOSED;
-    s->open_n--;
+    node->walk = SCHEMA_VISITED;
+    s->dfs_depth--;
     return true;
 }
 
@@ -274,83 +274,84 @@ static void print_path(struct buf *out, const struct schema_path *path)
         buf_printf(out, "/%zu", path->index);
 }
 
-static void print_brief(struct buf *out, const json_t *value)
+static void print_excerpt(struct buf *out, const json_t *value)
 {
     char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT);
-    size_t len = text ? strlen(text) : 0, shown = len > SHOWN_MAX ? SHOWN_MAX : len;
+    size_t len = text ? strlen(text) : 0, keep = len > EXCERPT_MAX ? EXCERPT_MAX : len;
 
-    while (shown && shown < len && (text[shown] & 0xc0) == 0x80)
-        shown--; /* do not split a UTF-8 sequence */
-    buf_append(out, text, shown);
-    buf_str(out, shown < len ? "..." : "");
+    while (keep && keep < len && (text[keep] & 0xc0) == 0x80)
+        keep--; /* do not split a UTF-8 sequence */
+    buf_append(out, text, keep);
+    buf_str(out, keep < len ? "..." : "");
     free(text);
 }
 
-bool schema_report_error(struct schema_cursor *at, const struct schema_rule *rule, const char *what)
+bool schema_report_error(struct schema_cursor *cur, const struct schema_rule *rule,
+                         const char *what)
 {
-    struct buf *why = at->run->why;
+    struct buf *why = cur->run->why;
 
-    if (!why || at->run->quiet || at->run->aborted)
+    if (!why || cur->run->quiet || cur->run->aborted)
         return false;
-    at->run->why = NULL; /* only the first error is reported */
-    print_path(why, at->path);
-    buf_str(why, at->path ? ": " : "");
+    cur->run->why = NULL; /* only the first error is reported */
+    print_path(why, cur->path);
+    buf_str(why, cur->path ? ": " : "");
     if (what) {
         buf_str(why, what);
         return false;
     }
-    print_brief(why, at->value);
+    print_excerpt(why, cur->value);
     buf_printf(why, " does not fit \"%s\": ", rule->keyword->name);
-    print_brief(why, rule->value);
+    print_excerpt(why, rule->value);
     return false;
 }
 
-static bool exceeds_budget(struct schema_cursor *at)
+static bool exceeds_budget(struct schema_cursor *cur)
 {
-    struct schema_run *run = at->run;
+    struct schema_run *run = cur->run;
 
     if (!run->aborted && run->depth <= JSON_SCHEMA_DEPTH && ++run->steps <= JSON_SCHEMA_STEPS)
         return false;
     run->quiet = 0;
-    schema_report_error(at, NULL, "the schema takes too long on it, or goes too deep");
+    schema_report_error(cur, NULL, "the schema takes too long on it, or goes too deep");
     run->aborted = true;
     return true;
 }
 
-static bool validate_node(struct schema_cursor *at)
+static bool validate_node(struct schema_cursor *cur)
 {
-    unsigned type = SCHEMA_TYPE(json_typeof(at->value));
+    unsigned type = SCHEMA_TYPE(json_typeof(cur->value));
 
-    if (exceeds_budget(at))
+    if (exceeds_budget(cur))
         return false;
-    at->run->depth++;
+    cur->run->depth++;
     bool ret = true;
 
-    for (size_t i = 0; ret && i < at->node->rules_n; i++) {
-        const struct schema_rule *rule = &at->node->rules[i];
+    for (size_t i = 0; ret && i < cur->node->rules_n; i++) {
+        const struct schema_rule *rule = &cur->node->rules[i];
 
         if (rule->keyword->types & type)
-            ret = rule->keyword->check(at, rule) && !at->run->aborted;
+            ret = rule->keyword->check(cur, rule) && !cur->run->aborted;
     }
-    at->run->depth--;
+    cur->run->depth--;
     return ret;
 }
 
 /* Validates cur->value against `schema`. Overwrites cur->node. */
-static bool validate_against(struct schema_cursor *at, const json_t *schema)
+static bool validate_against(struct schema_cursor *cur, const json_t *schema)
 {
-    const struct schema_scope *up = at->scope;
-    struct schema_scope scope = {.parent = up};
+    const struct schema_scope *outer = cur->scope;
+    struct schema_scope scope = {.parent = outer};
 
     if (!json_is_object(schema))
-        return json_is_true(schema) || schema_report_error(at, NULL, "nothing is allowed here");
-    at->node = schema_node(at->run->schema, schema);
-    scope.base = at->node->base;
-    if (!up || up->base != scope.base)
-        at->scope = &scope;
-    bool valid = validate_node(at);
+        return json_is_true(schema) || schema_report_error(cur, NULL, "nothing is allowed here");
+    cur->node = schema_node(cur->run->schema, schema);
+    scope.base = cur->node->base;
+    if (!outer || outer->base != scope.base)
+        cur->scope = &scope;
+    bool valid = validate_node(cur);
 
-    at->scope = up;
+    cur->scope = outer;
     return valid;
 }
 
@@ -359,34 +360,34 @@ static size_t member_count(const json_t *value)
     return json_array_size(value) + json_object_size(value);
 }
 
-bool schema_check_value(struct schema_cursor *at, const json_t *schema)
+bool schema_check_value(struct schema_cursor *cur, const json_t *schema)
 {
-    struct schema_cursor next = *at;
-    size_t n = at->seen ? member_count(at->value) : 0;
+    struct schema_cursor next = *cur;
+    size_t n = cur->seen ? member_count(cur->value) : 0;
 
     next.seen = n ? mem_alloc(n) : NULL;
     bool ret = validate_against(&next, schema);
 
     for (size_t i = 0; ret && i < n; i++)
-        at->seen[i] |= next.seen[i];
+        cur->seen[i] |= next.seen[i];
     mem_free(next.seen);
     return ret;
 }
 
-bool schema_check_member(struct schema_cursor *at, const json_t *schema, const json_t *value,
+bool schema_check_member(struct schema_cursor *cur, const json_t *schema, const json_t *value,
                          const char *key, size_t index)
 {
-    struct schema_path path = {.parent = at->path, .key = key, .index = index};
+    struct schema_path path = {.parent = cur->path, .key = key, .index = index};
     struct schema_cursor next = {
-        .run = at->run, .node = at->node, .value = value, .path = &path, .scope = at->scope};
+        .run = cur->run, .node = cur->node, .value = value, .path = &path, .scope = cur->scope};
 
-    if (at->run->schema->tracks_evaluated && member_count(value))
+    if (cur->run->schema->tracks_evaluated && member_count(value))
         next.seen = mem_alloc(member_count(value));
     bool ret = validate_against(&next, schema);
 
     mem_free(next.seen);
-    if (ret && at->seen)
-        at->seen[index] = 1;
+    if (ret && cur->seen)
+        cur->seen[index] = 1;
     return ret;
 }
 
@@ -394,13 +395,13 @@ bool schema_part_accepts(const struct json_schema *s, const json_t *part, const 
                          struct buf *why)
 {
     struct schema_run run = {.schema = s, .why = why};
-    struct schema_cursor at = {.run = &run, .value = value};
+    struct schema_cursor cur = {.run = &run, .value = value};
 
     if (s->tracks_evaluated && member_count(value))
-        at.seen = mem_alloc(member_count(value));
-    bool ret = validate_against(&at, part);
+        cur.seen = mem_alloc(member_count(value));
+    bool ret = validate_against(&cur, part);
 
-    mem_free(at.seen);
+    mem_free(cur.seen);
     return ret;
 }
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define EXACT 9007199254740992.0 /* 2^53: every larger double is an integer */
+#define INTEGRAL_FROM 9007199254740992.0 /* 2^53: every larger double is an integer */
 
 /* ---- numbers ---- */
 
@@ -19,15 +19,15 @@ struct decimal {
     int exponent;
 };
 
-bool json_is_whole(const json_t *number)
+bool json_is_integral(const json_t *number)
 {
     double value = json_real_value(number);
 
-    return json_is_integer(number) || value >= EXACT || value <= -EXACT ||
+    return json_is_integer(number) || value >= INTEGRAL_FROM || value <= -INTEGRAL_FROM ||
            value == (double)(int64_t)value;
 }
 
-int json_number_order(const json_t *a, const json_t *b)
+int json_compare_numbers(const json_t *a, const json_t *b)
 {
     /* Assumes that long double holds a 64-bit integer exactly. */
     long double x = json_is_integer(a) ? (long double)json_integer_value(a) : json_real_value(a);
@@ -87,11 +87,11 @@ bool json_is_multiple(const json_t *number, const json_t *divisor)
             return false;
         b.digits *= 10;
     }
-    uint64_t left = a.digits % b.digits;
+    uint64_t rem = a.digits % b.digits;
 
-    for (; left && a.exponent > b.exponent; a.exponent--)
-        left = times_ten_mod(left, b.digits);
-    return !left;
+    for (; rem && a.exponent > b.exponent; a.exponent--)
+        rem = times_ten_mod(rem, b.digits);
+    return !rem;
 }
 
 /* ---- equality ---- */
@@ -145,10 +145,10 @@ static void print_canonical(struct buf *out, const json_t *value)
     }
 }
 
-bool json_same(const json_t *a, const json_t *b)
+bool json_is_equivalent(const json_t *a, const json_t *b)
 {
     if (json_is_number(a) && json_is_number(b))
-        return json_number_order(a, b) == 0;
+        return json_compare_numbers(a, b) == 0;
     if (json_typeof(a) != json_typeof(b))
         return false;
     if (!json_is_object(a) && !json_is_array(a))
@@ -193,7 +193,7 @@ bool json_items_are_unique(const json_t *array)
     return ret;
 }
 
-size_t json_code_points(const json_t *string)
+size_t json_count_code_points(const json_t *string)
 {
     const char *text = json_string_value(string);
     size_t ret = 0;

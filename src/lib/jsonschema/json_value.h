@@ -7,13 +7,13 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-bool json_is_whole(const json_t *number);
-int json_number_order(const json_t *a, const json_t *b); /* < 0, 0, > 0 */
+bool json_is_integral(const json_t *number);
+int json_compare_numbers(const json_t *a, const json_t *b); /* < 0, 0, > 0 */
 /* Uses exact decimal arithmetic, so 0.0075 is a multiple of 0.0001. */
 bool json_is_multiple(const json_t *number, const json_t *divisor);
 
-bool json_same(const json_t *a, const json_t *b);
+bool json_is_equivalent(const json_t *a, const json_t *b);
 bool json_items_are_unique(const json_t *array);
-size_t json_code_points(const json_t *string);
+size_t json_count_code_points(const json_t *string);
 
 #endif

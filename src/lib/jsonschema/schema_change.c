@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STEPS    20000u
-#define OPEN_MAX 64 /* maximum nesting of comparisons */
-#define EXAMPLES 400
+#define PROOF_STEPS_MAX  20000u
+#define NESTING_MAX      64 /* maximum nesting of comparisons */
+#define EXAMPLE_ATTEMPTS 400
 
 struct pair {
     const json_t *old, *next;
@@ -18,10 +18,12 @@ struct pair {
 
 struct proof {
     const struct json_schema *old, *next;
-    struct pair open[OPEN_MAX]; /* comparisons in progress; one that recurs is assumed to hold */
-    size_t open_n, steps;
-    const struct schema_node *at; /* the first node with a rule that could not be proved */
-    const char *rule;
+    struct pair
+        stack[NESTING_MAX]; /* comparisons in progress; one that recurs is assumed to hold */
+    size_t depth, steps;
+    const struct schema_node
+        *unproved_node; /* the first node with a rule that could not be proved */
+    const char *unproved_rule;
 };
 
 static bool prove_implies(struct proof *p, const json_t *old, const json_t *next);
@@ -30,7 +32,7 @@ static bool prove_implies(struct proof *p, const json_t *old, const json_t *next
 
 static bool pattern_matches(const struct json_schema *s, const char *pattern, const char *name)
 {
-    return regex_find(schema_pattern(s, bytes_str(pattern)), bytes_str(name),
+    return regex_find(schema_find_pattern(s, bytes_str(pattern)), bytes_str(name),
                       SCHEMA_PATTERN_STEPS) == 1;
 }
 
@@ -76,7 +78,8 @@ static bool prove_properties(struct proof *p, const struct schema_premises *give
     return true;
 }
 
-static bool is_known(const struct proof *p, const struct schema_node *next, const char *name)
+static bool is_listed_property(const struct proof *p, const struct schema_node *next,
+                               const char *name)
 {
     const char *pattern;
     json_t *schema;
@@ -105,7 +108,8 @@ static bool prove_additional(struct proof *p, const struct schema_premises *give
 
         json_object_foreach(json_object_get(given->all[i], "properties"), key, schema)
         {
-            ret = ret && (is_known(p, node, key) || prove_property(p, given, key, r->value));
+            ret = ret &&
+                  (is_listed_property(p, node, key) || prove_property(p, given, key, r->value));
         }
         json_object_foreach(json_object_get(given->all[i], "patternProperties"), key, schema)
         {
@@ -261,12 +265,12 @@ static bool prove_by_enumeration(const struct proof *p, const struct schema_prem
                                  const json_t *next)
 {
     for (size_t i = 0; i < given->n; i++) {
-        const json_t *one = json_object_get(given->all[i], "const");
-        const json_t *some = json_object_get(given->all[i], "enum");
-        bool ret = one ? schema_part_accepts(p->next, next, one, NULL) : some != NULL;
+        const json_t *constant = json_object_get(given->all[i], "const");
+        const json_t *choices = json_object_get(given->all[i], "enum");
+        bool ret = constant ? schema_part_accepts(p->next, next, constant, NULL) : choices != NULL;
 
-        for (size_t j = 0; !one && ret && j < json_array_size(some); j++)
-            ret = schema_part_accepts(p->next, next, json_array_get(some, j), NULL);
+        for (size_t j = 0; !constant && ret && j < json_array_size(choices); j++)
+            ret = schema_part_accepts(p->next, next, json_array_get(choices, j), NULL);
         if (ret)
             return true;
     }
@@ -284,11 +288,11 @@ static bool prove_by_cases(struct proof *p, const struct schema_premises *given,
             continue;
         alternatives = alternatives ? alternatives : json_object_get(given->all[i], "oneOf");
         for (size_t j = 0; ret && j < json_array_size(alternatives); j++) {
-            struct schema_premises with = *given;
+            struct schema_premises branch = *given;
 
-            with.split |= 1u << i;
-            schema_premises_add(p->old, &with, json_array_get(alternatives, j));
-            ret = prove_schema(p, &with, next);
+            branch.split |= 1u << i;
+            schema_premises_add(p->old, &branch, json_array_get(alternatives, j));
+            ret = prove_schema(p, &branch, next);
         }
         if (alternatives && ret)
             return true;
@@ -300,7 +304,7 @@ static bool prove_schema(struct proof *p, const struct schema_premises *given, c
 {
     if (json_is_true(next) || given->unsatisfiable)
         return true;
-    if (json_is_false(next) || ++p->steps > STEPS)
+    if (json_is_false(next) || ++p->steps > PROOF_STEPS_MAX)
         return false;
     const struct schema_node *node = schema_node(p->next, next);
 
@@ -310,9 +314,9 @@ static bool prove_schema(struct proof *p, const struct schema_premises *given, c
         return true;
     for (size_t i = 0; ret && i < node->rules_n; i++) {
         ret = prove_rule(p, given, node, &node->rules[i]);
-        if (!ret && !p->rule) {
-            p->at = node;
-            p->rule = node->rules[i].keyword->name;
+        if (!ret && !p->unproved_rule) {
+            p->unproved_node = node;
+            p->unproved_rule = node->rules[i].keyword->name;
         }
     }
     return ret || prove_by_cases(p, given, next);
@@ -324,17 +328,17 @@ static bool prove_implies(struct proof *p, const json_t *old, const json_t *next
 
     if (json_is_true(next) || json_is_false(old))
         return true;
-    for (size_t i = 0; i < p->open_n; i++) {
-        if (p->open[i].old == old && p->open[i].next == next)
+    for (size_t i = 0; i < p->depth; i++) {
+        if (p->stack[i].old == old && p->stack[i].next == next)
             return true;
     }
-    if (p->open_n == OPEN_MAX)
+    if (p->depth == NESTING_MAX)
         return false;
-    p->open[p->open_n++] = (struct pair){old, next};
+    p->stack[p->depth++] = (struct pair){old, next};
     schema_premises_add(p->old, &given, old);
     bool ret = prove_schema(p, &given, next);
 
-    p->open_n--;
+    p->depth--;
     return ret;
 }
 
@@ -347,8 +351,8 @@ static bool find_counterexample(const struct json_schema *old, const struct json
     bool ret = false;
 
     rng_seed(&rng, 1);
-    for (int i = 0; !ret && i < EXAMPLES; i++) {
-        json_t *value = schema_example(old, next, &rng);
+    for (int i = 0; !ret && i < EXAMPLE_ATTEMPTS; i++) {
+        json_t *value = schema_example_generate(old, next, &rng);
         struct buf rule = {0};
 
         ret = json_schema_accepts(old, value, NULL) && !json_schema_accepts(next, value, &rule);
@@ -386,6 +390,7 @@ enum schema_change schema_change(const struct json_schema *old, const struct jso
     if (find_counterexample(old, next, why))
         return SCHEMA_INCOMPATIBLE;
     buf_printf(why, "cannot determine whether \"%s\" at #%s rejects values that were valid before",
-               p.rule ? p.rule : "false", p.at ? p.at->pointer : "");
+               p.unproved_rule ? p.unproved_rule : "false",
+               p.unproved_node ? p.unproved_node->pointer : "");
     return SCHEMA_UNDECIDED;
 }

@@ -18,7 +18,7 @@ struct parts {
 };
 
 struct generator {
-    const struct json_schema *s, *also;
+    const struct json_schema *s, *other;
     struct rng *rng;
     unsigned depth, values;
 };
@@ -74,14 +74,14 @@ static const json_t *pick_keyword(struct generator *g, const struct parts *p, co
 
 static json_t *generate_value(struct generator *g, const json_t *schema);
 
-static json_t *generate_number(struct generator *g, const struct parts *p, bool whole)
+static json_t *generate_number(struct generator *g, const struct parts *p, bool integer)
 {
     static const char *const bounds[] = {"minimum", "maximum", "exclusiveMinimum",
                                          "exclusiveMaximum", "multipleOf"};
     const json_t *bound = pick_keyword(g, p, bounds[rng_below(g->rng, 5)]);
     double value = json_number_value(bound) + (double)rng_between(g->rng, -1, 1);
 
-    if (!whole && flip_coin(g))
+    if (!integer && flip_coin(g))
         return json_real(value + 0.5);
     return value > -1e15 && value < 1e15 ? json_integer((json_int_t)value) : json_real(value);
 }
@@ -140,12 +140,12 @@ static void generate_members(struct generator *g, json_t *ret, const json_t *pro
 }
 
 /* Adds, at random, property names from anywhere in the other schema, with arbitrary values. */
-static void add_foreign(struct generator *g, json_t *ret)
+static void add_other_properties(struct generator *g, json_t *ret)
 {
     const char *key;
     json_t *schema;
 
-    for (const struct schema_node *n = g->also->first; n; n = n->next) {
+    for (const struct schema_node *n = g->other->first; n; n = n->next) {
         json_object_foreach(json_object_get(n->json, "properties"), key, schema)
         {
             if (!json_object_get(ret, key) && rng_below(g->rng, 8) == 0)
@@ -164,7 +164,7 @@ static json_t *generate_object(struct generator *g, const struct parts *p)
         generate_members(g, ret, json_object_get(p->all[i], "properties"),
                          json_object_get(p->all[i], "required"));
     if (!is_large(g) && flip_coin(g))
-        add_foreign(g, ret);
+        add_other_properties(g, ret);
     return ret;
 }
 
@@ -220,9 +220,10 @@ static json_t *generate_value(struct generator *g, const json_t *schema)
     return ret;
 }
 
-json_t *schema_example(const struct json_schema *s, const struct json_schema *also, struct rng *rng)
+json_t *schema_example_generate(const struct json_schema *s, const struct json_schema *other,
+                                struct rng *rng)
 {
-    struct generator g = {.s = s, .also = also, .rng = rng};
+    struct generator g = {.s = s, .other = other, .rng = rng};
 
     return generate_value(&g, s->root);
 }

@@ -8,7 +8,7 @@
 #include "lib/jsonschema/json_schema.h"
 
 /* Returns a new reference. Also tries the property names of the schema `other`. */
-json_t *schema_example(const struct json_schema *s, const struct json_schema *also,
-                       struct rng *rng);
+json_t *schema_example_generate(const struct json_schema *s, const struct json_schema *other,
+                                struct rng *rng);
 
 #endif

@@ -23,7 +23,7 @@ static size_t scheme_len(const char *uri)
 }
 
 /* Returns the offset of the path. */
-static size_t path_at(const char *uri)
+static size_t path_offset(const char *uri)
 {
     size_t at = scheme_len(uri);
 
@@ -54,16 +54,16 @@ static void remove_dots(char *path)
 /* Resolves a reference against a base URI. Neither may have a fragment. */
 static char *resolve_uri(struct arena *mem, const char *base, struct bytes ref)
 {
-    char *own = arena_str(mem, ref);
-    size_t path = path_at(base), keep = path;
+    char *ref_text = arena_str(mem, ref);
+    size_t path = path_offset(base), keep = path;
 
     if (!ref.len)
         return arena_str(mem, bytes_str(base));
-    if (scheme_len(own))
-        return own;
-    if (strncmp(own, "//", 2) == 0) {
+    if (scheme_len(ref_text))
+        return ref_text;
+    if (strncmp(ref_text, "//", 2) == 0) {
         keep = scheme_len(base);
-    } else if (*own != '/') {
+    } else if (*ref_text != '/') {
         size_t query = strcspn(base + path, "?");
 
         for (size_t i = 0; i < query; i++) {
@@ -71,8 +71,8 @@ static char *resolve_uri(struct arena *mem, const char *base, struct bytes ref)
                 keep = path + i + 1;
         }
     }
-    char *ret = arena_printf(mem, "%.*s%s", (int)keep, base, own);
-    char *from = ret + path_at(ret);
+    char *ret = arena_printf(mem, "%.*s%s", (int)keep, base, ref_text);
+    char *from = ret + path_offset(ret);
 
     remove_dots(*from == '/' ? from + 1 : from);
     return ret;
@@ -93,7 +93,7 @@ static const char *id_of(const struct json_schema *s, const json_t *json)
     return json_string_value(json_object_get(json, "$id"));
 }
 
-const char *schema_base(struct json_schema *s, const json_t *json, const char *base)
+const char *schema_base_uri(struct json_schema *s, const json_t *json, const char *base)
 {
     const char *id = id_of(s, json);
 
@@ -142,7 +142,7 @@ void schema_register_names(struct json_schema *s, const struct schema_node *node
         add_name(s, node->base, anchor, node->json, node, false);
 }
 
-const json_t *schema_dynamic(const struct json_schema *s, const char *base, const char *name)
+const json_t *schema_find_dynamic(const struct json_schema *s, const char *base, const char *name)
 {
     struct buf key = {0};
 
@@ -183,7 +183,7 @@ static void unescape_pointer(char *key)
     *out = 0;
 }
 
-static const json_t *pointer_step(const json_t *json, char *key)
+static const json_t *follow_segment(const json_t *json, char *key)
 {
     char *end;
 
@@ -209,8 +209,8 @@ static const json_t *follow_pointer(struct json_schema *s, const struct schema_n
 
         if (slash)
             *slash = 0;
-        json = pointer_step(json, key);
-        base = json_is_object(json) ? schema_base(s, json, base) : base;
+        json = follow_segment(json, key);
+        base = json_is_object(json) ? schema_base_uri(s, json, base) : base;
         key = slash ? slash + 1 : NULL;
     }
     if (json && json_is_object(json) && !schema_node(s, json) &&

@@ -27,8 +27,12 @@ struct schema_node {
     const char *pointer; /* its location in the document, as a JSON pointer */
     struct schema_rule *rules;
     size_t rules_n;
-    enum { SCHEMA_NEW, SCHEMA_OPEN, SCHEMA_CLOSED } walk; /* state in the cycle detection */
-    struct schema_node *next;                             /* in discovery order */
+    enum {
+        SCHEMA_UNVISITED,
+        SCHEMA_VISITING,
+        SCHEMA_VISITED
+    } walk;                   /* state in the cycle detection */
+    struct schema_node *next; /* in discovery order */
     TREE_ENTRY(schema_node) by_json;
 };
 
@@ -56,7 +60,7 @@ struct json_schema {
     json_t *meta[2]; /* the drafts' meta-schemas, if referenced */
     enum json_schema_draft draft;
     bool tracks_evaluated; /* uses unevaluatedItems or unevaluatedProperties */
-    size_t nodes_n, open_n;
+    size_t nodes_n, dfs_depth;
     struct schema_node *first, **last;
     struct node_by_json nodes;
     struct name_tree names;
@@ -69,12 +73,12 @@ struct json_schema {
 bool schema_add(struct json_schema *s, const json_t *json, const char *base, const char *pointer,
                 struct buf *why);
 struct schema_node *schema_node(const struct json_schema *s, const json_t *json); /* or NULL */
-const struct regex *schema_pattern(const struct json_schema *s, struct bytes text);
+const struct regex *schema_find_pattern(const struct json_schema *s, struct bytes text);
 
 /* ---- schema_names.c ---- */
 
 /* Returns the base URI after applying the schema's `$id`. */
-const char *schema_base(struct json_schema *s, const json_t *json, const char *base);
+const char *schema_base_uri(struct json_schema *s, const json_t *json, const char *base);
 /* Registers the node's `$id`, `$anchor` and `$dynamicAnchor`. */
 void schema_register_names(struct json_schema *s, const struct schema_node *node);
 void schema_register_root(struct json_schema *s, const json_t *json, const char *base);
@@ -82,7 +86,7 @@ void schema_register_root(struct json_schema *s, const json_t *json, const char 
 bool schema_resolve(struct json_schema *s, const struct schema_node *from, struct schema_rule *rule,
                     struct buf *why);
 /* Returns the target of a dynamic anchor in the resource `base`, or NULL. */
-const json_t *schema_dynamic(const struct json_schema *s, const char *base, const char *name);
+const json_t *schema_find_dynamic(const struct json_schema *s, const char *base, const char *name);
 
 /* ---- schema_meta.c ---- */
 
@@ -121,15 +125,15 @@ struct schema_cursor {
 };
 
 /* Validate the current value, or one of its members, against a subschema. A valid member is marked in `seen`. */
-bool schema_check_value(struct schema_cursor *at, const json_t *schema);
-bool schema_check_member(struct schema_cursor *at, const json_t *schema, const json_t *value,
+bool schema_check_value(struct schema_cursor *cur, const json_t *schema);
+bool schema_check_member(struct schema_cursor *cur, const json_t *schema, const json_t *value,
                          const char *key, size_t index);
 /* Validates a value against one subschema alone. */
 bool schema_part_accepts(const struct json_schema *s, const json_t *part, const json_t *value,
                          struct buf *why);
 /* Reports a validation error if it is the first. Always returns false. If `what` is NULL, the message is built from
  * the rule. */
-bool schema_report_error(struct schema_cursor *at, const struct schema_rule *rule,
+bool schema_report_error(struct schema_cursor *cur, const struct schema_rule *rule,
                          const char *what);
 
 /* ---- schema_rules.c ---- */
@@ -150,10 +154,10 @@ enum schema_inside {
 struct schema_keyword {
     const char *name;
     /* NULL if the keyword asserts nothing itself. */
-    bool (*check)(struct schema_cursor *at, const struct schema_rule *rule);
+    bool (*check)(struct schema_cursor *cur, const struct schema_rule *rule);
     unsigned types; /* the value types that it applies to */
     /* Flags of enum schema_inside. */
-    unsigned inside;
+    unsigned contents;
     enum { ANY_DRAFT, ONLY_7, ONLY_2020 } draft;
 };
 
@@ -161,6 +165,6 @@ struct schema_keyword {
 extern const struct schema_keyword schema_keywords[];
 /* Converts a `type` keyword to SCHEMA_TYPE bits. JSON_INTEGER stands for whole numbers, and JSON_REAL for all
  * others. */
-unsigned schema_types(const json_t *type);
+unsigned schema_type_mask(const json_t *type);
 
 #endif

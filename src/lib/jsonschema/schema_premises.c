@@ -37,7 +37,7 @@ static unsigned allowed_types(const struct schema_premises *given)
     for (size_t i = 0; i < given->n; i++) {
         const json_t *type = json_object_get(given->all[i], "type");
 
-        ret &= type ? schema_types(type) : ALL_TYPES;
+        ret &= type ? schema_type_mask(type) : ALL_TYPES;
     }
     return ret;
 }
@@ -82,9 +82,9 @@ static bool implies_bound(const struct schema_premises *given, const struct sche
         const json_t *same = json_object_get(given->all[i], name);
         const json_t *related = json_object_get(given->all[i], other);
 
-        if (same && json_number_order(same, r->value) * sign >= 0)
+        if (same && json_compare_numbers(same, r->value) * sign >= 0)
             return true;
-        if (related && json_number_order(related, r->value) * sign >= exclusive)
+        if (related && json_compare_numbers(related, r->value) * sign >= exclusive)
             return true;
     }
     /* A minimum size of 0 always holds. */
@@ -123,7 +123,8 @@ static bool has_identical_rule(const struct schema_premises *given, const struct
     for (size_t i = 0; i < given->n; i++) {
         const json_t *old = json_object_get(given->all[i], name);
 
-        if (old && json_same(old, r->value) && has_same_siblings(given->all[i], node, name))
+        if (old && json_is_equivalent(old, r->value) &&
+            has_same_siblings(given->all[i], node, name))
             return true;
     }
     return false;
@@ -174,7 +175,7 @@ bool schema_premises_imply(const struct schema_premises *given, const struct sch
     if (!(r->keyword->types & types) || has_identical_rule(given, node, r))
         return true;
     if (strcmp(name, "type") == 0)
-        return !(types & ~schema_types(r->value));
+        return !(types & ~schema_type_mask(r->value));
     if (bound_direction(name) != 0)
         return implies_bound(given, r);
     if (strcmp(name, "multipleOf") == 0)

@@ -16,14 +16,14 @@
 typedef struct schema_cursor cursor;
 typedef const struct schema_rule rule;
 
-static const json_t *sibling_keyword(const cursor *at, const char *name)
+static const json_t *sibling_keyword(const cursor *cur, const char *name)
 {
-    return json_object_get(at->node->json, name);
+    return json_object_get(cur->node->json, name);
 }
 
-static bool require_that(cursor *at, rule *r, bool holds)
+static bool require_that(cursor *cur, rule *r, bool holds)
 {
-    return holds || schema_report_error(at, r, NULL);
+    return holds || schema_report_error(cur, r, NULL);
 }
 
 /* Iterates over an object's members in order. `i` is the member's index in `seen`. */
@@ -35,7 +35,7 @@ static bool require_that(cursor *at, rule *r, bool holds)
 
 /* ---- any value ---- */
 
-unsigned schema_types(const json_t *type)
+unsigned schema_type_mask(const json_t *type)
 {
     static const struct {
         const char *name;
@@ -52,89 +52,91 @@ unsigned schema_types(const json_t *type)
     unsigned ret = 0;
 
     for (size_t i = 0; i < json_array_size(type); i++)
-        ret |= schema_types(json_array_get(type, i));
+        ret |= schema_type_mask(json_array_get(type, i));
     for (size_t i = 0; json_is_string(type) && i < sizeof(all) / sizeof(*all); i++)
         ret |= strcmp(json_string_value(type), all[i].name) == 0 ? all[i].types : 0;
     return ret;
 }
 
-static bool check_type(cursor *at, rule *r)
+static bool check_type(cursor *cur, rule *r)
 {
-    bool whole = json_is_number(at->value) && json_is_whole(at->value);
+    bool integral = json_is_number(cur->value) && json_is_integral(cur->value);
 
-    return require_that(
-        at, r, schema_types(r->value) & SCHEMA_TYPE(whole ? JSON_INTEGER : json_typeof(at->value)));
+    return require_that(cur, r,
+                        schema_type_mask(r->value) &
+                            SCHEMA_TYPE(integral ? JSON_INTEGER : json_typeof(cur->value)));
 }
 
-static bool check_enum(cursor *at, rule *r)
+static bool check_enum(cursor *cur, rule *r)
 {
     for (size_t i = 0; i < json_array_size(r->value); i++) {
-        if (json_same(json_array_get(r->value, i), at->value))
+        if (json_is_equivalent(json_array_get(r->value, i), cur->value))
             return true;
     }
-    return schema_report_error(at, r, NULL);
+    return schema_report_error(cur, r, NULL);
 }
 
-static bool check_const(cursor *at, rule *r)
+static bool check_const(cursor *cur, rule *r)
 {
-    return require_that(at, r, json_same(r->value, at->value));
+    return require_that(cur, r, json_is_equivalent(r->value, cur->value));
 }
 
 /* ---- numbers and sizes ---- */
 
-static bool check_multiple_of(cursor *at, rule *r)
+static bool check_multiple_of(cursor *cur, rule *r)
 {
-    return require_that(at, r, json_is_multiple(at->value, r->value));
+    return require_that(cur, r, json_is_multiple(cur->value, r->value));
 }
 
-static bool check_maximum(cursor *at, rule *r)
+static bool check_maximum(cursor *cur, rule *r)
 {
-    return require_that(at, r, json_number_order(at->value, r->value) <= 0);
+    return require_that(cur, r, json_compare_numbers(cur->value, r->value) <= 0);
 }
 
-static bool check_exclusive_maximum(cursor *at, rule *r)
+static bool check_exclusive_maximum(cursor *cur, rule *r)
 {
-    return require_that(at, r, json_number_order(at->value, r->value) < 0);
+    return require_that(cur, r, json_compare_numbers(cur->value, r->value) < 0);
 }
 
-static bool check_minimum(cursor *at, rule *r)
+static bool check_minimum(cursor *cur, rule *r)
 {
-    return require_that(at, r, json_number_order(at->value, r->value) >= 0);
+    return require_that(cur, r, json_compare_numbers(cur->value, r->value) >= 0);
 }
 
-static bool check_exclusive_minimum(cursor *at, rule *r)
+static bool check_exclusive_minimum(cursor *cur, rule *r)
 {
-    return require_that(at, r, json_number_order(at->value, r->value) > 0);
+    return require_that(cur, r, json_compare_numbers(cur->value, r->value) > 0);
 }
 
 static size_t size_of(const json_t *value)
 {
-    return json_is_string(value)  ? json_code_points(value)
+    return json_is_string(value)  ? json_count_code_points(value)
            : json_is_array(value) ? json_array_size(value)
                                   : json_object_size(value);
 }
 
-static bool check_max_size(cursor *at, rule *r)
+static bool check_max_size(cursor *cur, rule *r)
 {
-    return require_that(at, r, (double)size_of(at->value) <= json_number_value(r->value));
+    return require_that(cur, r, (double)size_of(cur->value) <= json_number_value(r->value));
 }
 
-static bool check_min_size(cursor *at, rule *r)
+static bool check_min_size(cursor *cur, rule *r)
 {
-    return require_that(at, r, (double)size_of(at->value) >= json_number_value(r->value));
+    return require_that(cur, r, (double)size_of(cur->value) >= json_number_value(r->value));
 }
 
 /* ---- strings ---- */
 
 /* Returns whether the pattern matches. A search that exceeds its step limit aborts the validation. */
-static bool pattern_matches(cursor *at, struct bytes pattern, struct bytes text)
+static bool pattern_matches(cursor *cur, struct bytes pattern, struct bytes text)
 {
-    int found = regex_find(schema_pattern(at->run->schema, pattern), text, SCHEMA_PATTERN_STEPS);
+    int found =
+        regex_find(schema_find_pattern(cur->run->schema, pattern), text, SCHEMA_PATTERN_STEPS);
 
     if (found < 0) {
-        at->run->quiet = 0;
-        schema_report_error(at, NULL, "a pattern takes too long on it");
-        at->run->aborted = true;
+        cur->run->quiet = 0;
+        schema_report_error(cur, NULL, "a pattern takes too long on it");
+        cur->run->aborted = true;
     }
     return found > 0;
 }
@@ -144,77 +146,77 @@ static struct bytes text_of(const json_t *string)
     return bytes_of(json_string_value(string), json_string_length(string));
 }
 
-static bool check_pattern(cursor *at, rule *r)
+static bool check_pattern(cursor *cur, rule *r)
 {
-    return pattern_matches(at, text_of(r->value), text_of(at->value)) ||
-           schema_report_error(at, r, NULL);
+    return pattern_matches(cur, text_of(r->value), text_of(cur->value)) ||
+           schema_report_error(cur, r, NULL);
 }
 
 /* ---- arrays ---- */
 
-static bool check_items_from(cursor *at, size_t from, const json_t *schema)
+static bool check_items_from(cursor *cur, size_t from, const json_t *schema)
 {
-    for (size_t i = from; i < json_array_size(at->value); i++) {
-        if (!schema_check_member(at, schema, json_array_get(at->value, i), NULL, i))
+    for (size_t i = from; i < json_array_size(cur->value); i++) {
+        if (!schema_check_member(cur, schema, json_array_get(cur->value, i), NULL, i))
             return false;
     }
     return true;
 }
 
-static bool check_prefix_items(cursor *at, rule *r)
+static bool check_prefix_items(cursor *cur, rule *r)
 {
-    for (size_t i = 0; i < json_array_size(r->value) && i < json_array_size(at->value); i++) {
-        if (!schema_check_member(at, json_array_get(r->value, i), json_array_get(at->value, i),
+    for (size_t i = 0; i < json_array_size(r->value) && i < json_array_size(cur->value); i++) {
+        if (!schema_check_member(cur, json_array_get(r->value, i), json_array_get(cur->value, i),
                                  NULL, i))
             return false;
     }
     return true;
 }
 
-static bool check_items(cursor *at, rule *r)
+static bool check_items(cursor *cur, rule *r)
 {
-    bool draft_7 = at->run->schema->draft == JSON_SCHEMA_DRAFT_7;
+    bool draft_7 = cur->run->schema->draft == JSON_SCHEMA_DRAFT_7;
 
     if (json_is_array(r->value))
-        return check_prefix_items(at, r);
-    return check_items_from(at, draft_7 ? 0 : json_array_size(sibling_keyword(at, "prefixItems")),
+        return check_prefix_items(cur, r);
+    return check_items_from(cur, draft_7 ? 0 : json_array_size(sibling_keyword(cur, "prefixItems")),
                             r->value);
 }
 
-static bool check_additional_items(cursor *at, rule *r)
+static bool check_additional_items(cursor *cur, rule *r)
 {
-    const json_t *first = sibling_keyword(at, "items");
+    const json_t *first = sibling_keyword(cur, "items");
 
-    return !json_is_array(first) || check_items_from(at, json_array_size(first), r->value);
+    return !json_is_array(first) || check_items_from(cur, json_array_size(first), r->value);
 }
 
-static bool check_unique_items(cursor *at, rule *r)
+static bool check_unique_items(cursor *cur, rule *r)
 {
-    return !json_is_true(r->value) || require_that(at, r, json_items_are_unique(at->value));
+    return !json_is_true(r->value) || require_that(cur, r, json_items_are_unique(cur->value));
 }
 
-static bool check_contains(cursor *at, rule *r)
+static bool check_contains(cursor *cur, rule *r)
 {
-    bool counted = at->run->schema->draft != JSON_SCHEMA_DRAFT_7;
-    const json_t *least = counted ? sibling_keyword(at, "minContains") : NULL;
-    const json_t *most = counted ? sibling_keyword(at, "maxContains") : NULL;
+    bool counted = cur->run->schema->draft != JSON_SCHEMA_DRAFT_7;
+    const json_t *min = counted ? sibling_keyword(cur, "minContains") : NULL;
+    const json_t *max = counted ? sibling_keyword(cur, "maxContains") : NULL;
     size_t found = 0;
 
-    at->run->quiet++;
-    for (size_t i = 0; i < json_array_size(at->value); i++)
-        found += schema_check_member(at, r->value, json_array_get(at->value, i), NULL, i);
-    at->run->quiet -= at->run->quiet > 0;
-    if ((double)found < (least ? json_number_value(least) : 1))
-        return schema_report_error(at, r, NULL);
-    return !most || (double)found <= json_number_value(most) ||
-           schema_report_error(at, r, "more items match \"contains\" than maxContains allows");
+    cur->run->quiet++;
+    for (size_t i = 0; i < json_array_size(cur->value); i++)
+        found += schema_check_member(cur, r->value, json_array_get(cur->value, i), NULL, i);
+    cur->run->quiet -= cur->run->quiet > 0;
+    if ((double)found < (min ? json_number_value(min) : 1))
+        return schema_report_error(cur, r, NULL);
+    return !max || (double)found <= json_number_value(max) ||
+           schema_report_error(cur, r, "more items match \"contains\" than maxContains allows");
 }
 
-static bool check_unevaluated_items(cursor *at, rule *r)
+static bool check_unevaluated_items(cursor *cur, rule *r)
 {
-    for (size_t i = 0; i < json_array_size(at->value); i++) {
-        if (!at->seen[i] &&
-            !schema_check_member(at, r->value, json_array_get(at->value, i), NULL, i))
+    for (size_t i = 0; i < json_array_size(cur->value); i++) {
+        if (!cur->seen[i] &&
+            !schema_check_member(cur, r->value, json_array_get(cur->value, i), NULL, i))
             return false;
     }
     return true;
@@ -222,40 +224,40 @@ static bool check_unevaluated_items(cursor *at, rule *r)
 
 /* ---- objects ---- */
 
-static bool report_missing(cursor *at, rule *r, const json_t *names)
+static bool report_missing(cursor *cur, rule *r, const json_t *names)
 {
     struct buf what = {0};
 
     for (size_t i = 0; i < json_array_size(names) && !what.len; i++) {
         const char *name = json_string_value(json_array_get(names, i));
 
-        if (!json_object_get(at->value, name))
+        if (!json_object_get(cur->value, name))
             buf_printf(&what, "\"%s\" is missing (%s)", name, r->keyword->name);
     }
     bool ret = what.len > 0;
 
     if (ret)
-        schema_report_error(at, r, buf_cstr(&what));
+        schema_report_error(cur, r, buf_cstr(&what));
     buf_deinit(&what);
     return ret;
 }
 
-static bool check_required(cursor *at, rule *r)
+static bool check_required(cursor *cur, rule *r)
 {
-    return !report_missing(at, r, r->value);
+    return !report_missing(cur, r, r->value);
 }
 
-static bool check_properties(cursor *at, rule *r)
+static bool check_properties(cursor *cur, rule *r)
 {
     const char *key;
     json_t *member;
     size_t i;
 
-    FOREACH_MEMBER(at->value, key, member, i)
+    FOREACH_MEMBER(cur->value, key, member, i)
     {
         const json_t *schema = json_object_get(r->value, key);
 
-        if (schema && !schema_check_member(at, schema, member, key, i))
+        if (schema && !schema_check_member(cur, schema, member, key, i))
             return false;
     }
     return true;
@@ -263,7 +265,7 @@ static bool check_properties(cursor *at, rule *r)
 
 /* Validates `member`, unless it is NULL, against the schemas of all patterns that match `key`. Sets *found if any
  * matches. */
-static bool check_matching_patterns(cursor *at, const json_t *patterns, const char *key,
+static bool check_matching_patterns(cursor *cur, const json_t *patterns, const char *key,
                                     const json_t *member, size_t i, bool *found)
 {
     const char *text;
@@ -272,87 +274,87 @@ static bool check_matching_patterns(cursor *at, const json_t *patterns, const ch
 
     FOREACH_MEMBER(patterns, text, schema, j)
     {
-        if (!pattern_matches(at, bytes_str(text), bytes_str(key)))
+        if (!pattern_matches(cur, bytes_str(text), bytes_str(key)))
             continue;
         *found = true;
-        if (member && !schema_check_member(at, schema, member, key, i))
+        if (member && !schema_check_member(cur, schema, member, key, i))
             return false;
     }
     return true;
 }
 
-static bool check_pattern_properties(cursor *at, rule *r)
+static bool check_pattern_properties(cursor *cur, rule *r)
 {
     const char *key;
     json_t *member;
     bool found;
     size_t i;
 
-    FOREACH_MEMBER(at->value, key, member, i)
+    FOREACH_MEMBER(cur->value, key, member, i)
     {
-        if (!check_matching_patterns(at, r->value, key, member, i, &found))
+        if (!check_matching_patterns(cur, r->value, key, member, i, &found))
             return false;
     }
     return true;
 }
 
-static bool check_additional_properties(cursor *at, rule *r)
+static bool check_additional_properties(cursor *cur, rule *r)
 {
-    const json_t *known = sibling_keyword(at, "properties"),
-                 *patterns = sibling_keyword(at, "patternProperties");
+    const json_t *known = sibling_keyword(cur, "properties"),
+                 *patterns = sibling_keyword(cur, "patternProperties");
     const char *key;
     json_t *member;
     size_t i;
 
-    FOREACH_MEMBER(at->value, key, member, i)
+    FOREACH_MEMBER(cur->value, key, member, i)
     {
         bool found = json_object_get(known, key) != NULL;
 
         if (!found)
-            check_matching_patterns(at, patterns, key, NULL, i, &found);
-        if (!found && !schema_check_member(at, r->value, member, key, i))
+            check_matching_patterns(cur, patterns, key, NULL, i, &found);
+        if (!found && !schema_check_member(cur, r->value, member, key, i))
             return false;
     }
     return true;
 }
 
-static bool check_unevaluated_properties(cursor *at, rule *r)
+static bool check_unevaluated_properties(cursor *cur, rule *r)
 {
     const char *key;
     json_t *member;
     size_t i;
 
-    FOREACH_MEMBER(at->value, key, member, i)
+    FOREACH_MEMBER(cur->value, key, member, i)
     {
-        if (!at->seen[i] && !schema_check_member(at, r->value, member, key, i))
+        if (!cur->seen[i] && !schema_check_member(cur, r->value, member, key, i))
             return false;
     }
     return true;
 }
 
-static bool check_property_names(cursor *at, rule *r)
+static bool check_property_names(cursor *cur, rule *r)
 {
-    uint8_t *seen = at->seen;
+    uint8_t *seen = cur->seen;
     const char *key;
     json_t *member;
     bool ret = true;
     size_t i;
 
-    at->seen = NULL; /* checking a name does not count as evaluating the member */
-    FOREACH_MEMBER(at->value, key, member, i)
+    cur->seen = NULL; /* checking a name does not count as evaluating the member */
+    FOREACH_MEMBER(cur->value, key, member, i)
     {
         json_t *name = json_string(key);
 
         (void)member;
-        ret = ret && schema_check_member(at, r->value, name, key, i);
+        ret = ret && schema_check_member(cur, r->value, name, key, i);
         json_decref(name);
     }
-    at->seen = seen;
+    cur->seen = seen;
     return ret;
 }
 
 /* Each dependency is a list of required names, or a schema for the whole object. */
-static bool check_dependencies(cursor *at, rule *r)
+static bool check_dependencies(cursor *cur, rule *r)
 {
     const char *key;
     json_t *dependency;
@@ -360,10 +362,10 @@ static bool check_dependencies(cursor *at, rule *r)
 
     FOREACH_MEMBER(r->value, key, dependency, i)
     {
-        if (!json_object_get(at->value, key))
+        if (!json_object_get(cur->value, key))
             continue;
-        if (json_is_array(dependency) ? report_missing(at, r, dependency)
-                                      : !schema_check_value(at, dependency))
+        if (json_is_array(dependency) ? report_missing(cur, r, dependency)
+                                      : !schema_check_value(cur, dependency))
             return false;
     }
     return true;
@@ -371,87 +373,87 @@ static bool check_dependencies(cursor *at, rule *r)
 
 /* ---- in-place applicators ---- */
 
-static bool check_ref(cursor *at, rule *r)
+static bool check_ref(cursor *cur, rule *r)
 {
-    return schema_check_value(at, r->target);
+    return schema_check_value(cur, r->target);
 }
 
 /* The outermost resource in the dynamic scope that defines the anchor determines the target. */
-static bool check_dynamic_ref(cursor *at, rule *r)
+static bool check_dynamic_ref(cursor *cur, rule *r)
 {
     const json_t *target = r->target;
 
-    for (const struct schema_scope *s = r->dynamic ? at->scope : NULL; s; s = s->parent) {
-        const json_t *found = schema_dynamic(at->run->schema, s->base, r->dynamic);
+    for (const struct schema_scope *s = r->dynamic ? cur->scope : NULL; s; s = s->parent) {
+        const json_t *found = schema_find_dynamic(cur->run->schema, s->base, r->dynamic);
 
         target = found ? found : target;
     }
-    return schema_check_value(at, target);
+    return schema_check_value(cur, target);
 }
 
-static bool check_all_of(cursor *at, rule *r)
+static bool check_all_of(cursor *cur, rule *r)
 {
     for (size_t i = 0; i < json_array_size(r->value); i++) {
-        if (!schema_check_value(at, json_array_get(r->value, i)))
+        if (!schema_check_value(cur, json_array_get(r->value, i)))
             return false;
     }
     return true;
 }
 
 /* Counts the subschemas that accept the value, stopping at `enough`. */
-static size_t count_accepting(cursor *at, rule *r, size_t enough)
+static size_t count_accepting(cursor *cur, rule *r, size_t enough)
 {
     size_t ret = 0;
 
-    at->run->quiet++;
+    cur->run->quiet++;
     for (size_t i = 0; i < json_array_size(r->value) && ret < enough; i++)
-        ret += schema_check_value(at, json_array_get(r->value, i));
-    at->run->quiet -= at->run->quiet > 0;
+        ret += schema_check_value(cur, json_array_get(r->value, i));
+    cur->run->quiet -= cur->run->quiet > 0;
     return ret;
 }
 
-static bool check_any_of(cursor *at, rule *r)
+static bool check_any_of(cursor *cur, rule *r)
 {
-    return count_accepting(at, r, at->seen ? SIZE_MAX : 1) ||
-           schema_report_error(at, r, "none of the schemas of anyOf allows it");
+    return count_accepting(cur, r, cur->seen ? SIZE_MAX : 1) ||
+           schema_report_error(cur, r, "none of the schemas of anyOf allows it");
 }
 
-static bool check_one_of(cursor *at, rule *r)
+static bool check_one_of(cursor *cur, rule *r)
 {
-    size_t found = count_accepting(at, r, 2);
+    size_t found = count_accepting(cur, r, 2);
 
     return found == 1 ||
-           schema_report_error(at, r,
+           schema_report_error(cur, r,
                                found ? "more than one of the schemas of oneOf allows it"
                                      : "none of the schemas of oneOf allows it");
 }
 
-static bool check_quietly(cursor *at, const json_t *schema)
+static bool check_quietly(cursor *cur, const json_t *schema)
 {
-    at->run->quiet++;
-    bool ret = schema_check_value(at, schema);
+    cur->run->quiet++;
+    bool ret = schema_check_value(cur, schema);
 
-    at->run->quiet -= at->run->quiet > 0;
+    cur->run->quiet -= cur->run->quiet > 0;
     return ret;
 }
 
-static bool check_not(cursor *at, rule *r)
+static bool check_not(cursor *cur, rule *r)
 {
-    cursor own = *at; /* members evaluated under `not` do not count as evaluated */
-    size_t n = at->seen ? json_array_size(at->value) + json_object_size(at->value) : 0;
+    cursor inner = *cur; /* members evaluated under `not` do not count as evaluated */
+    size_t n = cur->seen ? json_array_size(cur->value) + json_object_size(cur->value) : 0;
 
-    own.seen = n ? mem_alloc(n) : NULL;
-    bool allows = check_quietly(&own, r->value);
+    inner.seen = n ? mem_alloc(n) : NULL;
+    bool allows = check_quietly(&inner, r->value);
 
-    mem_free(own.seen);
-    return !allows || schema_report_error(at, r, "it matches the schema under \"not\"");
+    mem_free(inner.seen);
+    return !allows || schema_report_error(cur, r, "it matches the schema under \"not\"");
 }
 
-static bool check_if(cursor *at, rule *r)
+static bool check_if(cursor *cur, rule *r)
 {
-    const json_t *next = sibling_keyword(at, check_quietly(at, r->value) ? "then" : "else");
+    const json_t *next = sibling_keyword(cur, check_quietly(cur, r->value) ? "then" : "else");
 
-    return !next || schema_check_value(at, next);
+    return !next || schema_check_value(cur, next);
 }
 
 /* ---- the keyword table ---- */

@@ -29,7 +29,7 @@ struct http_client {
     const struct curl_calls *curl; /* NULL before the first request */
     CURL *easy;
     struct curl_slist *headers, *connect_to;
-    struct http_group *own;        /* private group for http_client_send() */
+    struct http_group *own_group;  /* private group for http_client_send() */
     struct http_group *running_in; /* NULL: no request is in progress */
     size_t read_left, kept_max;
     struct buf body;
@@ -77,13 +77,13 @@ static curl_socket_t open_unless_link_local(void *arg, curlsocktype purpose,
 
     (void)arg;
     (void)purpose;
-    listen_address(text, sizeof(text), &to->addr);
+    listen_format_address(text, sizeof(text), &to->addr);
     if (ipaddr_scope(bytes_str(text)) == IPADDR_LINK_LOCAL)
         return CURL_SOCKET_BAD;
     return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
 }
 
-static void set_connection(struct http_client *c, const struct http_call *call)
+static void set_connection_options(struct http_client *c, const struct http_call *call)
 {
     const struct curl_calls *curl = c->curl;
     long http2 = strncmp(call->url, "https", 5) == 0 ? CURL_HTTP_VERSION_2TLS
@@ -101,7 +101,7 @@ static void set_connection(struct http_client *c, const struct http_call *call)
         curl->easy_setopt(c->easy, CURLOPT_HTTP_VERSION, http2);
 }
 
-static void set_transport(struct http_client *c, const struct http_call *call)
+static void set_transport_options(struct http_client *c, const struct http_call *call)
 {
     const struct curl_calls *curl = c->curl;
     long timeout_ms = (long)(call->timeout_us / KITH_MS);
@@ -116,7 +116,7 @@ static void set_transport(struct http_client *c, const struct http_call *call)
     curl->easy_setopt(c->easy, CURLOPT_QUICK_EXIT, 1L); /* a name lookup that hangs is abandoned */
     if (!call->uses_proxy)
         curl->easy_setopt(c->easy, CURLOPT_PROXY, "");
-    if (call->unverified) {
+    if (call->skip_tls_verify) {
         curl->easy_setopt(c->easy, CURLOPT_SSL_VERIFYPEER, 0L);
         curl->easy_setopt(c->easy, CURLOPT_SSL_VERIFYHOST, 0L);
     }
@@ -128,7 +128,7 @@ static void set_transport(struct http_client *c, const struct http_call *call)
     }
 }
 
-static void set_request(struct http_client *c, const struct http_call *call, bool copy_body)
+static void set_request_options(struct http_client *c, const struct http_call *call, bool copy_body)
 {
     const struct curl_calls *curl = c->curl;
 
@@ -176,9 +176,9 @@ static void start_request(struct http_group *g, struct http_client *c, const str
     curl->easy_setopt(c->easy, CURLOPT_WRITEDATA, c);
     curl->easy_setopt(c->easy, CURLOPT_HEADERFUNCTION, on_header);
     curl->easy_setopt(c->easy, CURLOPT_HEADERDATA, &c->response);
-    set_connection(c, call);
-    set_transport(c, call);
-    set_request(c, call, copy_body);
+    set_connection_options(c, call);
+    set_transport_options(c, call);
+    set_request_options(c, call, copy_body);
     curl->multi_add_handle(g->multi, c->easy);
     c->running_in = g;
 }
@@ -316,7 +316,7 @@ struct http_group *http_group_new_in_epoll(int epoll_fd, uint32_t tag)
     return g;
 }
 
-void http_group_ready(struct http_group *g, int fd, uint32_t epoll_events)
+void http_group_on_ready(struct http_group *g, int fd, uint32_t epoll_events)
 {
     int mask = (epoll_events & EPOLLIN ? CURL_CSELECT_IN : 0) |
                (epoll_events & EPOLLOUT ? CURL_CSELECT_OUT : 0) |
@@ -326,7 +326,7 @@ void http_group_ready(struct http_group *g, int fd, uint32_t epoll_events)
     g->curl->multi_socket_action(g->multi, fd, mask, &running);
 }
 
-void http_group_time(struct http_group *g, kith_time now_us)
+void http_group_on_timer(struct http_group *g, kith_time now_us)
 {
     int running;
 
@@ -359,8 +359,8 @@ void http_client_free(struct http_client *c)
         c->curl->slist_free_all(c->headers);
         c->curl->slist_free_all(c->connect_to);
     }
-    if (c->own)
-        http_group_free(c->own);
+    if (c->own_group)
+        http_group_free(c->own_group);
     buf_deinit(&c->body);
     mem_free(c);
 }
@@ -374,13 +374,13 @@ struct http_response http_client_send(struct http_client *c, const struct http_c
                               .content_type = "",
                               .grpc_status = -1};
 
-    if (!c->own)
-        c->own = http_group_new();
-    if (!c->own)
+    if (!c->own_group)
+        c->own_group = http_group_new();
+    if (!c->own_group)
         return r;
-    start_request(c->own, c, call, /* copy_body= */ false);
-    while (!http_group_next(c->own, &r)) {
-        if (http_group_wait(c->own, WAIT_US, cancel_fd)) {
+    start_request(c->own_group, c, call, /* copy_body= */ false);
+    while (!http_group_next(c->own_group, &r)) {
+        if (http_group_wait(c->own_group, WAIT_US, cancel_fd)) {
             r = end_request(c, CURLE_ABORTED_BY_CALLBACK);
             r.cancelled = true;
             break;

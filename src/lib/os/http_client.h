@@ -23,7 +23,7 @@ struct http_call { /* borrowed until the function returns */
     bool uses_proxy;              /* libcurl's proxy variables apply */
     struct bytes ca_certificates; /* PEM; empty: `ca_file` */
     const char *ca_file;          /* NULL: the host's trust store */
-    bool unverified;              /* any certificate is accepted */
+    bool skip_tls_verify;         /* any certificate is accepted */
     const char *connect_to;       /* "::HOST:" to connect to instead of the URL's host, or NULL */
     bool no_link_local;           /* fail if the name resolves to a link-local address */
     bool own_connection;          /* no connection is reused */
@@ -88,8 +88,8 @@ bool http_group_wait(struct http_group *g, kith_time timeout_us, int fd);
  * the event data (tag << 32 | descriptor). NULL: libcurl cannot be loaded.
  */
 struct http_group *http_group_new_in_epoll(int epoll_fd, uint32_t tag);
-void http_group_ready(struct http_group *g, int fd, uint32_t epoll_events);
-void http_group_time(struct http_group *g, kith_time now_us); /* to be called at its deadline */
+void http_group_on_ready(struct http_group *g, int fd, uint32_t epoll_events);
+void http_group_on_timer(struct http_group *g, kith_time now_us); /* to be called at its deadline */
 kith_time http_group_deadline(const struct http_group *g);
 
 #endif

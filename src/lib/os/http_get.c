@@ -57,16 +57,16 @@ void http_get_cancel(void *handle)
     http_client_free(handle);
 }
 
-void http_get_ready(struct http_get *h, int fd, uint32_t events)
+void http_get_on_ready(struct http_get *h, int fd, uint32_t events)
 {
     if (h->group)
-        http_group_ready(h->group, fd, events);
+        http_group_on_ready(h->group, fd, events);
 }
 
-void http_get_time(struct http_get *h, kith_time now_us)
+void http_get_on_timer(struct http_get *h, kith_time now_us)
 {
     if (h->group)
-        http_group_time(h->group, now_us);
+        http_group_on_timer(h->group, now_us);
 }
 
 kith_time http_get_deadline(const struct http_get *h)

@@ -27,8 +27,8 @@ void *http_get_start(struct http_get *h, const struct http_call *call, void *own
 void http_get_cancel(void *handle);
 
 /* Call when epoll reports `events` for one of the sockets. */
-void http_get_ready(struct http_get *h, int fd, uint32_t events);
-void http_get_time(struct http_get *h, kith_time now_us); /* to be called at its deadline */
+void http_get_on_ready(struct http_get *h, int fd, uint32_t events);
+void http_get_on_timer(struct http_get *h, kith_time now_us); /* to be called at its deadline */
 kith_time http_get_deadline(const struct http_get *h);
 
 /* Returns false if no request has completed. Otherwise that request's handle becomes invalid, and *ret is valid

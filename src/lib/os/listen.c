@@ -96,34 +96,34 @@ bool listen_is_loopback(const struct sockaddr *a)
            IN6_IS_ADDR_LOOPBACK(&((const struct sockaddr_in6 *)a)->sin6_addr);
 }
 
-bool listen_is_same_host(const struct sockaddr *other, const struct sockaddr *own)
+bool listen_is_same_host(const struct sockaddr *remote, const struct sockaddr *own)
 {
-    if (listen_is_loopback(other))
+    if (listen_is_loopback(remote))
         return true;
-    if (own->sa_family != other->sa_family)
+    if (own->sa_family != remote->sa_family)
         return false;
-    if (other->sa_family == AF_INET)
-        return ((const struct sockaddr_in *)other)->sin_addr.s_addr ==
+    if (remote->sa_family == AF_INET)
+        return ((const struct sockaddr_in *)remote)->sin_addr.s_addr ==
                ((const struct sockaddr_in *)own)->sin_addr.s_addr;
-    return other->sa_family == AF_INET6 &&
-           IN6_ARE_ADDR_EQUAL(&((const struct sockaddr_in6 *)other)->sin6_addr,
+    return remote->sa_family == AF_INET6 &&
+           IN6_ARE_ADDR_EQUAL(&((const struct sockaddr_in6 *)remote)->sin6_addr,
                               &((const struct sockaddr_in6 *)own)->sin6_addr);
 }
 
-bool listen_is_local_client(const struct sockaddr *other, int fd)
+bool listen_is_local_client(const struct sockaddr *remote, int fd)
 {
     struct sockaddr_storage own = {0};
     socklen_t len = sizeof(own);
 
-    if (!other)
+    if (!remote)
         return false;
-    if (listen_is_loopback(other))
+    if (listen_is_loopback(remote))
         return true;
     return getsockname(fd, (struct sockaddr *)&own, &len) == 0 &&
-           listen_is_same_host(other, (const struct sockaddr *)&own);
+           listen_is_same_host(remote, (const struct sockaddr *)&own);
 }
 
-void listen_address(char *out, size_t size, const struct sockaddr *a)
+void listen_format_address(char *out, size_t size, const struct sockaddr *a)
 {
     const void *in = NULL;
 

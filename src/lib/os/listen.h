@@ -18,12 +18,12 @@ bool listen_is_loopback(const struct sockaddr *a);
 
 /* Returns whether the remote end is a process on this host: its address is a loopback address or the local address
  * of `fd`, neither of which can be used from the network. */
-bool listen_is_local_client(const struct sockaddr *other, int fd);
+bool listen_is_local_client(const struct sockaddr *remote, int fd);
 
 /* The same without a system call, for a socket whose local address is `own`. */
-bool listen_is_same_host(const struct sockaddr *other, const struct sockaddr *own);
+bool listen_is_same_host(const struct sockaddr *remote, const struct sockaddr *own);
 
 /* Formats the address without the port. Writes "-" for NULL or a non-IP address. */
-void listen_address(char *out, size_t size, const struct sockaddr *a);
+void listen_format_address(char *out, size_t size, const struct sockaddr *a);
 
 #endif

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-static char *text_of(struct arena *mem, const struct sockaddr *addr)
+static char *format_address(struct arena *mem, const struct sockaddr *addr)
 {
     char text[INET6_ADDRSTRLEN] = "";
 
@@ -23,7 +23,7 @@ static char *text_of(struct arena *mem, const struct sockaddr *addr)
 }
 
 /* Extracts the host from HOST, HOST:PORT, [HOST]:PORT or a bare IPv6 address. */
-static char *host_of(struct arena *mem, struct bytes seed)
+static char *extract_host(struct arena *mem, struct bytes seed)
 {
     char *host = arena_str(mem, seed), *colon = strrchr(host, ':');
 
@@ -44,13 +44,13 @@ char *own_addr_towards(struct arena *mem, struct bytes seed)
     char *text = NULL;
 
     /* Any port will do, because nothing is sent. */
-    if (getaddrinfo(host_of(mem, seed), PORT_TEXT(PORT_BASE), &hints, &found) != 0)
+    if (getaddrinfo(extract_host(mem, seed), PORT_TEXT(PORT_BASE), &hints, &found) != 0)
         return NULL;
     int fd = socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
     if (fd >= 0 && connect(fd, found->ai_addr, found->ai_addrlen) == 0 &&
         getsockname(fd, (struct sockaddr *)&own, &len) == 0)
-        text = text_of(mem, (struct sockaddr *)&own);
+        text = format_address(mem, (struct sockaddr *)&own);
     if (fd >= 0)
         close(fd);
     freeaddrinfo(found);
@@ -69,7 +69,7 @@ static bool is_external(const struct ifaddrs *i)
                &((const struct sockaddr_in6 *)(const void *)i->ifa_addr)->sin6_addr);
 }
 
-char *own_addr_only(struct arena *mem, char **ret_all)
+char *own_addr_find_single(struct arena *mem, char **ret_all)
 {
     struct ifaddrs *all = NULL;
     char *first = NULL;
@@ -83,7 +83,7 @@ char *own_addr_only(struct arena *mem, char **ret_all)
         for (const struct ifaddrs *i = all; i; i = i->ifa_next) {
             if (!is_external(i) || i->ifa_addr->sa_family != family)
                 continue;
-            char *text = text_of(mem, i->ifa_addr);
+            char *text = format_address(mem, i->ifa_addr);
 
             *ret_all = arena_printf(mem, "%s%s%s", *ret_all, n ? ", " : "", text);
             first = n++ ? first : text;

@@ -8,6 +8,6 @@ char *own_addr_towards(struct arena *mem, struct bytes seed);
 
 /* Returns the host's only address that is neither loopback nor IPv6 link-local. IPv6 counts only if there is no such
  * IPv4 address. Returns NULL if there are none or several; *ret_all lists them. */
-char *own_addr_only(struct arena *mem, char **ret_all);
+char *own_addr_find_single(struct arena *mem, char **ret_all);
 
 #endif

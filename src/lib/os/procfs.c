@@ -120,16 +120,16 @@ bool process_has_exited(const struct process *p)
     return procfs_start_time(p->pid) != p->start_time;
 }
 
-void process_signal(const struct process *p, int number, int value)
+void process_signal(const struct process *p, int signo, int value)
 {
-    siginfo_t info = {.si_signo = number, .si_code = SI_QUEUE};
+    siginfo_t info = {.si_signo = signo, .si_code = SI_QUEUE};
     info.si_pid = getpid();
     info.si_uid = getuid();
     info.si_value.sival_int = value;
     if (p->pidfd >= 0)
-        syscall(SYS_pidfd_send_signal, p->pidfd, number, &info, 0);
+        syscall(SYS_pidfd_send_signal, p->pidfd, signo, &info, 0);
     else if (!process_has_exited(p))
-        sigqueue(p->pid, number, info.si_value);
+        sigqueue(p->pid, signo, info.si_value);
 }
 
 void process_reap(const struct process *p)
@@ -149,21 +149,21 @@ static pid_t next_process(DIR *proc)
 /* Lists all processes; the caller frees the result. Returns NULL if /proc cannot be opened. */
 static struct proc_entry *scan_processes(size_t *ret_count)
 {
-    struct proc_entry *all = NULL;
+    struct proc_entry *procs = NULL;
     size_t count = 0, cap = 0;
     DIR *proc = opendir("/proc");
     if (proc == NULL)
         return NULL;
     for (pid_t pid; (pid = next_process(proc)) != 0;) {
         if (count == cap)
-            all = mem_grow(all, cap = 2 * cap + 256, sizeof *all);
-        all[count] = (struct proc_entry){.pid = pid};
-        if (read_stat(pid, &all[count].stat))
+            procs = mem_grow(procs, cap = 2 * cap + 256, sizeof *procs);
+        procs[count] = (struct proc_entry){.pid = pid};
+        if (read_stat(pid, &procs[count].stat))
             count++;
     }
     closedir(proc);
     *ret_count = count;
-    return all;
+    return procs;
 }
 
 static int compare_pids(const void *a, const void *b)
@@ -174,18 +174,19 @@ static int compare_pids(const void *a, const void *b)
 
 /* Marks the descendants of `root`. Needs several passes, because pids wrap around and a parent may sort after its
  * child. */
-static void mark_descendants(struct proc_entry *all, size_t count, pid_t root)
+static void mark_descendants(struct proc_entry *procs, size_t count, pid_t root)
 {
-    qsort(all, count, sizeof *all, compare_pids);
+    qsort(procs, count, sizeof *procs, compare_pids);
     for (bool more = true; more;) {
         more = false;
         for (size_t i = 0; i < count; i++) {
-            struct proc_entry key = {.pid = all[i].stat.parent};
-            if (all[i].is_descendant)
+            struct proc_entry key = {.pid = procs[i].stat.parent};
+            if (procs[i].is_descendant)
                 continue;
-            const struct proc_entry *parent = bsearch(&key, all, count, sizeof *all, compare_pids);
-            all[i].is_descendant = key.pid == root || (parent != NULL && parent->is_descendant);
-            more = more || all[i].is_descendant;
+            const struct proc_entry *parent =
+                bsearch(&key, procs, count, sizeof *procs, compare_pids);
+            procs[i].is_descendant = key.pid == root || (parent != NULL && parent->is_descendant);
+            more = more || procs[i].is_descendant;
         }
     }
 }
@@ -193,17 +194,17 @@ static void mark_descendants(struct proc_entry *all, size_t count, pid_t root)
 size_t procfs_descendants(pid_t root, struct procfs_process **ret)
 {
     size_t count = 0, found = 0;
-    struct proc_entry *all = scan_processes(&count);
+    struct proc_entry *procs = scan_processes(&count);
     *ret = mem_alloc((count + 1) * sizeof **ret);
-    if (all != NULL)
-        mark_descendants(all, count, root);
+    if (procs != NULL)
+        mark_descendants(procs, count, root);
     for (size_t i = 0; i < count; i++) {
-        if (!all[i].is_descendant)
+        if (!procs[i].is_descendant)
             continue;
-        (*ret)[found].pid = all[i].pid;
-        (*ret)[found++].start_time = all[i].stat.start_time;
+        (*ret)[found].pid = procs[i].pid;
+        (*ret)[found++].start_time = procs[i].stat.start_time;
     }
-    mem_free(all);
+    mem_free(procs);
     return found;
 }
 
@@ -240,24 +241,24 @@ enum procfs_disposition procfs_disposition_of(pid_t pid, int signal)
     if (signal < 1 || signal > 64 || read_file(path, status, sizeof status) <= 0 ||
         is_in_signal_set(status, "\nSigBlk:", signal) ||
         is_in_signal_set(status, "\nShdPnd:", signal))
-        return PROCFS_HELD;
+        return PROCFS_BLOCKED;
     return is_in_signal_set(status, "\nSigCgt:", signal) ? PROCFS_CAUGHT : PROCFS_UNHANDLED;
 }
 
-int procfs_signal_descendants(int number, pid_t except_group)
+int procfs_signal_descendants(int signo, pid_t except_group)
 {
     int signalled = 0;
     size_t count = 0;
-    struct proc_entry *all = scan_processes(&count);
-    if (all != NULL)
-        mark_descendants(all, count, getpid());
+    struct proc_entry *procs = scan_processes(&count);
+    if (procs != NULL)
+        mark_descendants(procs, count, getpid());
     for (size_t i = 0; i < count; i++) {
-        const struct proc_entry *s = &all[i];
+        const struct proc_entry *s = &procs[i];
         if (s->is_descendant && s->stat.state != 'Z' &&
-            (except_group == 0 || s->stat.group != except_group) && kill(s->pid, number) == 0)
+            (except_group == 0 || s->stat.group != except_group) && kill(s->pid, signo) == 0)
             signalled++;
     }
-    mem_free(all);
+    mem_free(procs);
     return signalled;
 }
 

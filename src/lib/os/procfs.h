@@ -34,15 +34,15 @@ struct process {
 bool process_open(struct process *ret, pid_t pid, uint64_t start_time);
 void process_close(struct process *p);
 
-bool process_has_exited(const struct process *p);                    /* true for a zombie */
-void process_signal(const struct process *p, int number, int value); /* as sigqueue(3) */
+bool process_has_exited(const struct process *p);                   /* true for a zombie */
+void process_signal(const struct process *p, int signo, int value); /* as sigqueue(3) */
 void process_reap(const struct process *p); /* if it is an exited child of the caller */
 
 /*
  * Signals all descendants of the calling process, except those in the process group `except_group` (0: no exception).
  * Returns how many were signalled. Scans once, so it may miss processes that start meanwhile.
  */
-int procfs_signal_descendants(int number, pid_t except_group);
+int procfs_signal_descendants(int signo, pid_t except_group);
 
 struct procfs_process {
     pid_t pid;
@@ -62,7 +62,7 @@ enum procfs_run_state procfs_run_state_of(pid_t pid);
 
 enum procfs_disposition {
     PROCFS_UNHANDLED, /* the signal is ignored, or has its default action */
-    PROCFS_HELD,      /* the signal is blocked or pending, or its state is unknown */
+    PROCFS_BLOCKED,   /* the signal is blocked or pending, or its state is unknown */
     PROCFS_CAUGHT,    /* the process has a handler, and does not block it */
 };
 

@@ -54,9 +54,9 @@ static int add_actions(posix_spawn_file_actions_t *actions, const struct spawn_p
 
 static void set_attributes(posix_spawnattr_t *attributes, const struct spawn_plan *p)
 {
-    sigset_t blocked = signal_set(p->blocked), defaults = signal_set(p->defaults);
+    sigset_t blocked = signal_set(p->blocked), defaults = signal_set(p->reset_signals);
     int flags = (p->sets_mask ? POSIX_SPAWN_SETSIGMASK : 0) |
-                (p->defaults ? POSIX_SPAWN_SETSIGDEF : 0) |
+                (p->reset_signals ? POSIX_SPAWN_SETSIGDEF : 0) |
                 (p->group == SPAWN_OWN_GROUP ? POSIX_SPAWN_SETPGROUP : 0) |
                 (p->group == SPAWN_OWN_SESSION ? POSIX_SPAWN_SETSID : 0);
 
@@ -65,7 +65,7 @@ static void set_attributes(posix_spawnattr_t *attributes, const struct spawn_pla
     posix_spawnattr_setflags(attributes, (short)flags);
 }
 
-static int start_directly(pid_t *ret, const struct spawn_plan *p)
+static int start_with_posix_spawn(pid_t *ret, const struct spawn_plan *p)
 {
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
@@ -85,7 +85,7 @@ static int start_directly(pid_t *ret, const struct spawn_plan *p)
 
 /* ---- with fork() ---- */
 
-bool spawn_die_with(pid_t parent, int death_signal)
+bool spawn_set_death_signal(pid_t parent, int death_signal)
 {
     prctl(PR_SET_PDEATHSIG, death_signal);
     return getppid() == parent;
@@ -95,8 +95,8 @@ pid_t spawn_fork(int death_signal)
 {
     pid_t parent = getpid(), pid = fork();
 
-    if (pid == 0 && death_signal && !spawn_die_with(parent, death_signal))
-        _exit(SPAWN_ABSENT);
+    if (pid == 0 && death_signal && !spawn_set_death_signal(parent, death_signal))
+        _exit(SPAWN_EXEC_FAILED);
     return pid;
 }
 
@@ -114,7 +114,7 @@ static bool set_up_child(const struct spawn_plan *p)
     sigset_t blocked = signal_set(p->blocked);
 
     for (int number = 1; number <= 64; number++) {
-        if (p->defaults & SPAWN_SIGNAL(number))
+        if (p->reset_signals & SPAWN_SIGNAL(number))
             signal(number, SIG_DFL);
     }
     if (p->sets_mask)
@@ -148,7 +148,7 @@ static int start_forked(pid_t *ret, const struct spawn_plan *p)
     }
     if (p->exec_failed)
         p->exec_failed(p->arg);
-    _exit(SPAWN_ABSENT);
+    _exit(SPAWN_EXEC_FAILED);
 }
 
 /* ---- common ---- */
@@ -174,7 +174,7 @@ int spawn_start(pid_t *ret, const struct spawn_plan *plan)
     }
     if (!error)
         error = p.death_signal || p.before_exec || p.exec_failed ? start_forked(ret, &p)
-                                                                 : start_directly(ret, &p);
+                                                                 : start_with_posix_spawn(ret, &p);
     while (copies_n > 0)
         close(copies[--copies_n]);
     return error;
@@ -217,10 +217,10 @@ struct spawn_result spawn_run(const struct spawn_plan *plan)
 }
 
 /* Returns 0 at the end of the output, or an errno. */
-static int read_output(struct buf *out, int fd, size_t max_bytes, kith_time until_us)
+static int read_output(struct buf *out, int fd, size_t max_bytes, kith_time deadline_us)
 {
     for (size_t before = out->len; out->len - before <= max_bytes;) {
-        kith_time left_us = until_us - clock_now_us();
+        kith_time left_us = deadline_us - clock_now_us();
 
         if (left_us <= 0)
             return ETIMEDOUT;
@@ -238,12 +238,12 @@ static int read_output(struct buf *out, int fd, size_t max_bytes, kith_time unti
 }
 
 /* Returns false if the child still runs at the deadline. Does not reap the child. */
-static bool exits_by(pid_t pid, kith_time until_us)
+static bool wait_for_exit(pid_t pid, kith_time deadline_us)
 {
     siginfo_t info = {0};
 
     while (waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && !info.si_pid) {
-        if (clock_now_us() >= until_us)
+        if (clock_now_us() >= deadline_us)
             return false;
         poll(NULL, 0, EXIT_POLL_MS);
     }
@@ -253,15 +253,15 @@ static bool exits_by(pid_t pid, kith_time until_us)
 struct spawn_result spawn_capture(struct buf *out, const struct spawn_plan *plan, size_t max_bytes,
                                   kith_time timeout_us)
 {
-    kith_time until_us = timeout_us ? clock_now_us() + timeout_us : KITH_NEVER;
+    kith_time deadline_us = timeout_us ? clock_now_us() + timeout_us : KITH_NEVER;
     pid_t pid = 0;
     int fd = -1, error = spawn_piped(&pid, &fd, plan);
 
     if (error)
         return (struct spawn_result){error, -1};
-    error = read_output(out, fd, max_bytes, until_us);
+    error = read_output(out, fd, max_bytes, deadline_us);
     close(fd);
-    if (!error && timeout_us && !exits_by(pid, until_us))
+    if (!error && timeout_us && !wait_for_exit(pid, deadline_us))
         error = ETIMEDOUT;
     if (error)
         kill(pid, SIGKILL);

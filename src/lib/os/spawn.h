@@ -6,15 +6,15 @@
  *
  * posix_spawn() starts the program, which is cheap in a large process and safe in one with threads. It cannot set a
  * death signal or call a hook, so a plan with either one uses fork(). Then a program that cannot be executed is not an
- * error of spawn_start(): the child exits with SPAWN_ABSENT.
+ * error of spawn_start(): the child exits with SPAWN_EXEC_FAILED.
  */
 #include "lib/base/buf.h"
 #include "lib/base/time.h"
 
 #include <sys/types.h>
 
-#define SPAWN_FDS_MAX 6
-#define SPAWN_ABSENT  127
+#define SPAWN_FDS_MAX     6
+#define SPAWN_EXEC_FAILED 127
 
 #define SPAWN_SIGNAL(number) (UINT64_C(1) << ((number)-1))
 #define SPAWN_ALL_SIGNALS    UINT64_MAX
@@ -41,7 +41,7 @@ struct spawn_plan {
 
     bool sets_mask; /* the signal mask is `blocked` instead of the parent's */
     uint64_t blocked;
-    uint64_t defaults; /* signals that are not ignored even if the parent ignores them */
+    uint64_t reset_signals; /* signals that are not ignored even if the parent ignores them */
     enum spawn_group group;
     int death_signal; /* sent to the child when the calling thread exits; 0: none */
 
@@ -78,6 +78,6 @@ struct spawn_result spawn_capture(struct buf *out, const struct spawn_plan *plan
 pid_t spawn_fork(int death_signal);
 /* Sets this process's parent-death signal, which a change of user clears. Returns false if `parent` has already
  * exited. */
-bool spawn_die_with(pid_t parent, int death_signal);
+bool spawn_set_death_signal(pid_t parent, int death_signal);
 
 #endif

@@ -27,7 +27,7 @@ static socklen_t make_address(struct sockaddr_storage *out, struct bytes addr, u
     return 0;
 }
 
-static int try_once(const struct sockaddr_storage *at, socklen_t len, int reuse)
+static int try_listen(const struct sockaddr_storage *at, socklen_t len, int reuse)
 {
     int fd = socket(at->ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
@@ -48,11 +48,11 @@ int tcp_try_port(struct bytes addr, uint16_t port)
         errno = EINVAL;
         return 1;
     }
-    if (try_once(&at, len, /* reuse= */ 0) == 0)
+    if (try_listen(&at, len, /* reuse= */ 0) == 0)
         return 0;
     /* A port that only TIME_WAIT connections hold counts as free, because servers set SO_REUSEADDR. A port with a
      * listener fails either way. */
-    return errno == EADDRINUSE ? try_once(&at, len, /* reuse= */ 1) : 1;
+    return errno == EADDRINUSE ? try_listen(&at, len, /* reuse= */ 1) : 1;
 }
 
 int tcp_connect(struct bytes addr, uint16_t port, int *ret_why)
@@ -71,7 +71,7 @@ int tcp_connect(struct bytes addr, uint16_t port, int *ret_why)
     return -1;
 }
 
-int tcp_result(int fd)
+int tcp_connect_result(int fd)
 {
     int why = 0;
     socklen_t len = sizeof why;

@@ -9,9 +9,9 @@
 /* Returns 0 if the port can be bound and listened on, or 1 with errno set. */
 int tcp_try_port(struct bytes addr, uint16_t port);
 
-/* Starts a connection. Returns a non-blocking socket that becomes writable once tcp_result() has the outcome. On
- * immediate failure, returns -1 with an errno in *ret_why. */
+/* Starts a connection. Returns a non-blocking socket that becomes writable once tcp_connect_result() has the
+ * outcome. On immediate failure, returns -1 with an errno in *ret_why. */
 int tcp_connect(struct bytes addr, uint16_t port, int *ret_why);
-int tcp_result(int fd); /* 0: connected; else an errno */
+int tcp_connect_result(int fd); /* 0: connected; else an errno */
 
 #endif

@@ -12,7 +12,7 @@
 
 struct regex {
     pcre2_code *code;
-    pcre2_match_data *found;
+    pcre2_match_data *match;
     pcre2_match_context *limits;
     struct budget *budget;
 };
@@ -33,55 +33,55 @@ static void free_nothing(void *data, void *mem)
     (void)mem; /* the arena is freed as a whole */
 }
 
-struct problem {
+struct compile_error {
     PCRE2_UCHAR text[128];
     PCRE2_SIZE offset;
 };
 
 /* `memory` is NULL for the heap. */
-static bool compile_pattern(struct regex *p, struct bytes text, uint32_t options,
+static bool compile_pattern(struct regex *re, struct bytes text, uint32_t options,
                             pcre2_compile_context *context, pcre2_general_context *memory,
-                            struct problem *ret)
+                            struct compile_error *ret)
 {
     int error;
 
-    p->code =
+    re->code =
         pcre2_compile(text.data ? text.data : (PCRE2_SPTR) "", text.len,
                       PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C | options, &error, &ret->offset, context);
-    if (!p->code) {
+    if (!re->code) {
         pcre2_get_error_message(error, ret->text, sizeof(ret->text));
         return false;
     }
-    p->found = pcre2_match_data_create(REGEX_GROUPS, memory);
-    p->limits = pcre2_match_context_create(memory);
+    re->match = pcre2_match_data_create(REGEX_GROUPS, memory);
+    re->limits = pcre2_match_context_create(memory);
     return true;
 }
 
-static struct regex *compile_in(struct arena *mem, struct bytes text, uint32_t options,
-                                uint32_t newline, const char **ret_why)
+static struct regex *compile_in_arena(struct arena *mem, struct bytes text, uint32_t options,
+                                      uint32_t newline, const char **ret_why)
 {
-    struct regex *p = arena_alloc(mem, sizeof(*p));
+    struct regex *re = arena_alloc(mem, sizeof(*re));
     pcre2_general_context *memory =
         pcre2_general_context_create(alloc_from_arena, free_nothing, mem);
     pcre2_compile_context *context = pcre2_compile_context_create(memory);
-    struct problem problem = {0};
+    struct compile_error problem = {0};
 
     pcre2_set_max_pattern_length(context, REGEX_MAX);
     pcre2_set_newline(context, newline);
-    if (!compile_pattern(p, text, options, context, memory, &problem)) {
+    if (!compile_pattern(re, text, options, context, memory, &problem)) {
         *ret_why =
             arena_printf(mem, "%s, at offset %zu", (const char *)problem.text, problem.offset);
         return NULL;
     }
-    pcre2_set_heap_limit(p->limits, HEAP_KIB);
-    return p;
+    pcre2_set_heap_limit(re->limits, HEAP_KIB);
+    return re;
 }
 
 const struct regex *regex_compile(struct bytes text, struct arena *mem)
 {
     const char *why;
 
-    return compile_in(mem, text, /* options= */ 0, PCRE2_NEWLINE_LF, &why);
+    return compile_in_arena(mem, text, /* options= */ 0, PCRE2_NEWLINE_LF, &why);
 }
 
 static int spend_step(pcre2_callout_block *at, void *arg)
@@ -94,21 +94,22 @@ static int spend_step(pcre2_callout_block *at, void *arg)
     return --b->steps < 0 ? PCRE2_ERROR_CALLOUT : 0;
 }
 
-const struct regex *regex_for_lines(struct bytes text, struct arena *mem, const char **ret_why)
+const struct regex *regex_compile_for_lines(struct bytes text, struct arena *mem,
+                                            const char **ret_why)
 {
-    struct regex *p = compile_in(mem, text, PCRE2_MATCH_INVALID_UTF | PCRE2_AUTO_CALLOUT,
-                                 PCRE2_NEWLINE_ANYCRLF, ret_why);
+    struct regex *re = compile_in_arena(mem, text, PCRE2_MATCH_INVALID_UTF | PCRE2_AUTO_CALLOUT,
+                                        PCRE2_NEWLINE_ANYCRLF, ret_why);
 
-    if (p) {
-        p->budget = arena_alloc(mem, sizeof(*p->budget));
-        pcre2_set_callout(p->limits, spend_step, p->budget);
+    if (re) {
+        re->budget = arena_alloc(mem, sizeof(*re->budget));
+        pcre2_set_callout(re->limits, spend_step, re->budget);
     }
-    return p;
+    return re;
 }
 
 /* JavaScript accepts the long names of Unicode general categories, and PCRE2 only the short ones. */
 static const struct {
-    const char *name, *brief;
+    const char *name, *short_name;
 } categories[] = {
     {"Letter", "L"},
     {"Uppercase_Letter", "Lu"},
@@ -154,7 +155,7 @@ static struct bytes short_category(struct bytes name)
 {
     for (size_t i = 0; i < sizeof(categories) / sizeof(*categories); i++) {
         if (bytes_equal_str(name, categories[i].name))
-            return bytes_str(categories[i].brief);
+            return bytes_str(categories[i].short_name);
     }
     return name;
 }
@@ -182,52 +183,52 @@ static void translate_categories(struct buf *out, struct bytes text)
 struct regex *regex_javascript_new(struct bytes text, struct buf *why)
 {
     uint32_t options = PCRE2_DOLLAR_ENDONLY | PCRE2_ALLOW_EMPTY_CLASS | PCRE2_MATCH_UNSET_BACKREF;
-    struct regex *p = mem_alloc(sizeof(*p));
+    struct regex *re = mem_alloc(sizeof(*re));
     pcre2_compile_context *context = pcre2_compile_context_create(NULL);
-    struct problem problem = {0};
-    struct buf own = {0};
+    struct compile_error problem = {0};
+    struct buf translated = {0};
 
-    translate_categories(&own, text);
+    translate_categories(&translated, text);
     pcre2_set_max_pattern_length(context, REGEX_JAVASCRIPT_MAX);
     pcre2_set_newline(context, PCRE2_NEWLINE_ANYCRLF);
     pcre2_set_compile_extra_options(context, PCRE2_EXTRA_ALT_BSUX);
     bool valid =
-        compile_pattern(p, buf_bytes(&own), options, context, /* memory= */ NULL, &problem);
+        compile_pattern(re, buf_bytes(&translated), options, context, /* memory= */ NULL, &problem);
 
-    buf_deinit(&own);
+    buf_deinit(&translated);
     pcre2_compile_context_free(context);
     if (!valid) {
         buf_str(why, (const char *)problem.text);
-        mem_free(p);
+        mem_free(re);
         return NULL;
     }
-    pcre2_set_heap_limit(p->limits, JAVASCRIPT_HEAP_KIB);
-    return p;
+    pcre2_set_heap_limit(re->limits, JAVASCRIPT_HEAP_KIB);
+    return re;
 }
 
-void regex_javascript_free(struct regex *p)
+void regex_javascript_free(struct regex *re)
 {
-    pcre2_match_context_free(p->limits);
-    pcre2_match_data_free(p->found);
-    pcre2_code_free(p->code);
-    mem_free(p);
+    pcre2_match_context_free(re->limits);
+    pcre2_match_data_free(re->match);
+    pcre2_code_free(re->code);
+    mem_free(re);
 }
 
-int regex_find(const struct regex *p, struct bytes text, uint32_t steps)
+int regex_find(const struct regex *re, struct bytes text, uint32_t steps)
 {
-    if (p->budget)
-        *p->budget = (struct budget){.steps = steps};
-    pcre2_set_match_limit(p->limits, steps);
-    pcre2_set_depth_limit(p->limits, steps);
-    int r = pcre2_match(p->code, text.data ? text.data : (PCRE2_SPTR) "", text.len, 0,
-                        p->budget ? 0 : PCRE2_NO_UTF_CHECK, p->found, p->limits);
+    if (re->budget)
+        *re->budget = (struct budget){.steps = steps};
+    pcre2_set_match_limit(re->limits, steps);
+    pcre2_set_depth_limit(re->limits, steps);
+    int r = pcre2_match(re->code, text.data ? text.data : (PCRE2_SPTR) "", text.len, 0,
+                        re->budget ? 0 : PCRE2_NO_UTF_CHECK, re->match, re->limits);
 
     return r >= 0 ? 1 : r == PCRE2_ERROR_NOMATCH ? 0 : -1;
 }
 
-struct bytes regex_group(const struct regex *p, struct bytes text, unsigned i)
+struct bytes regex_group(const struct regex *re, struct bytes text, unsigned i)
 {
-    const PCRE2_SIZE *at = pcre2_get_ovector_pointer(p->found);
+    const PCRE2_SIZE *at = pcre2_get_ovector_pointer(re->match);
 
     if (i >= REGEX_GROUPS || at[2 * i] == PCRE2_UNSET || at[2 * i + 1] < at[2 * i])
         return (struct bytes){0};

@@ -85,10 +85,10 @@ static void mark_starting(struct metric_value *values, uint32_t n, uint64_t star
     for (; starting; starting--) {
         struct metric_value *busiest = NULL;
 
-        for (struct metric_value *f = values; f < values + n; f++) {
-            if (history_series_has_suffix(f->series, "/cpu") && !f->starting &&
-                (!busiest || f->value > busiest->value))
-                busiest = f;
+        for (struct metric_value *v = values; v < values + n; v++) {
+            if (history_series_has_suffix(v->series, "/cpu") && !v->starting &&
+                (!busiest || v->value > busiest->value))
+                busiest = v;
         }
         if (!busiest)
             return;
@@ -149,14 +149,14 @@ static void count_step(struct backtest_outcome *o, const struct backtest *b, uin
 {
     o->instance_ms += (uint64_t)instances * b->step_ms;
     o->overloaded_steps += b->busy[step] - 1 > instances * UINT64_C(1000);
-    o->most = instances > o->most ? instances : o->most;
-    o->least = instances < o->least ? instances : o->least;
+    o->max_instances = instances > o->max_instances ? instances : o->max_instances;
+    o->min_instances = instances < o->min_instances ? instances : o->min_instances;
     o->steps++;
 }
 
 static struct backtest_outcome replay_scaled(const struct backtest *b)
 {
-    struct backtest_outcome o = {.least = UINT32_MAX};
+    struct backtest_outcome o = {.min_instances = UINT32_MAX};
     struct minutes *minutes = mem_alloc(sizeof(*minutes));
     struct scale_history past = {0};
     uint32_t instances = b->instances;
@@ -165,7 +165,7 @@ static struct backtest_outcome replay_scaled(const struct backtest *b)
     minutes_init(minutes, b->step_ms / 1000, FORECAST_STEPS);
     for (uint32_t step = 0; step < b->steps; step++) {
         int64_t at_ms = b->from_ms + (int64_t)step * b->step_ms;
-        struct scale_load load = {.expected = (uint64_t)minutes->high};
+        struct scale_load load = {.expected = (uint64_t)minutes->p90};
 
         if (!b->busy[step])
             continue;
@@ -190,7 +190,7 @@ static struct backtest_outcome replay_scaled(const struct backtest *b)
 
 static struct backtest_outcome replay_fixed(const struct backtest *b)
 {
-    struct backtest_outcome o = {.least = UINT32_MAX};
+    struct backtest_outcome o = {.min_instances = UINT32_MAX};
 
     for (uint32_t step = 0; step < b->steps; step++) {
         if (b->busy[step])
@@ -213,8 +213,8 @@ static json_t *outcome_json(const char *policy, const struct backtest *b,
                             const struct backtest_outcome *o)
 {
     return json_pack("{s:s, s:f, s:I, s:I, s:f, s:I, s:I}", "policy", policy, "instance_hours",
-                     (double)o->instance_ms / HOUR_MS, "least", (json_int_t)o->least, "most",
-                     (json_int_t)o->most, "short_minutes",
+                     (double)o->instance_ms / HOUR_MS, "least", (json_int_t)o->min_instances,
+                     "most", (json_int_t)o->max_instances, "short_minutes",
                      (double)o->overloaded_steps * b->step_ms / MINUTE_MS, "changes",
                      (json_int_t)o->changes, "turns", (json_int_t)o->reversals);
 }
@@ -223,7 +223,7 @@ static void print_outcome(struct buf *out, const char *policy, const struct back
                           const struct backtest_outcome *o)
 {
     buf_printf(out, "%-22s %14.1f %6u %5u %14.0f %8u %6u\n", policy,
-               (double)o->instance_ms / HOUR_MS, o->least, o->most,
+               (double)o->instance_ms / HOUR_MS, o->min_instances, o->max_instances,
                (double)o->overloaded_steps * b->step_ms / MINUTE_MS, o->changes, o->reversals);
 }
 

@@ -24,7 +24,7 @@ struct backtest {
 
 struct backtest_outcome {
     uint64_t instance_ms;
-    uint32_t least, most;
+    uint32_t min_instances, max_instances;
     uint32_t steps;            /* with data */
     uint32_t overloaded_steps; /* in which the load exceeded the capacity */
     uint32_t changes;

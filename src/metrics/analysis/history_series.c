@@ -36,7 +36,7 @@ static int compare_series(const void *a, const void *b)
 }
 
 /* The series must be sorted and aligned. Returns how many remain. */
-static uint32_t join_equal_names(struct history_values_series *series, uint32_t n)
+static uint32_t merge_equal_names(struct history_values_series *series, uint32_t n)
 {
     uint32_t kept = 0;
 
@@ -45,14 +45,14 @@ static uint32_t join_equal_names(struct history_values_series *series, uint32_t 
             series[kept++] = series[i];
             continue;
         }
-        struct history_values_series *joined = &series[kept - 1];
+        struct history_values_series *merged = &series[kept - 1];
         uint64_t *values =
-            (uint64_t *)(uintptr_t)joined->values; /* align_series() has copied them */
+            (uint64_t *)(uintptr_t)merged->values; /* align_series() has copied them */
 
         /* Only the host on which the instance runs now has a forecast. */
-        if (!joined->forecast || !joined->forecast->minutes_n)
-            joined->forecast = series[i].forecast;
-        for (uint32_t step = 0; step < joined->values_n; step++)
+        if (!merged->forecast || !merged->forecast->minutes_n)
+            merged->forecast = series[i].forecast;
+        for (uint32_t step = 0; step < merged->values_n; step++)
             values[step] = values[step] ? values[step] : series[i].values[step];
     }
     return kept;
@@ -82,5 +82,5 @@ struct history_values history_series_merge(const struct history_values *const *r
                                    .step_ms = axis->step_ms,
                                    .steps = axis->steps,
                                    .series = series,
-                                   .series_n = join_equal_names(series, count)};
+                                   .series_n = merge_equal_names(series, count)};
 }

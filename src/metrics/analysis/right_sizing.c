@@ -106,7 +106,7 @@ static void print_memory(struct buf *out, uint64_t bytes)
     if (!bytes || bytes == METRIC_NONE)
         buf_str(out, bytes ? "not known" : "none");
     else
-        chart_metric(out, FIGURE_UNIT_BYTES, bytes);
+        chart_print_value(out, FIGURE_UNIT_BYTES, bytes);
 }
 
 void right_sizing_print_titles(struct buf *out)
@@ -189,8 +189,8 @@ struct get_history right_sizing_disk_query(int64_t now_ms, struct arena *mem)
         .series = series, .series_n = 1, .from_ms = now_ms - DISK_DAYS * DAY_MS, .step_ms = DAY_MS};
 }
 
-bool right_sizing_disk(struct capacity_full *ret, const struct history_values *response,
-                       struct arena *mem)
+bool right_sizing_forecast_disk(struct capacity_full *ret, const struct history_values *response,
+                                struct arena *mem)
 {
     if (!response->series_n)
         return false;
@@ -199,7 +199,7 @@ bool right_sizing_disk(struct capacity_full *ret, const struct history_values *r
 
     for (uint32_t i = 0; i < s->values_n; i++)
         free_bytes[i] = s->values[i] ? s->values[i] - 1 : METRIC_NONE;
-    return capacity_full_in(free_bytes, s->values_n, ret);
+    return capacity_forecast_full(free_bytes, s->values_n, ret);
 }
 
 void right_sizing_print_disk(struct buf *out, struct bytes host, const struct capacity_full *full)

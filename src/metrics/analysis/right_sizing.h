@@ -42,10 +42,11 @@ void right_sizing_print_total(struct buf *out, const struct right_sizing_total *
 void right_sizing_print_file(struct buf *out, const struct right_sizing *advice);
 json_t *right_sizing_json(const struct right_sizing *advice);
 
-/* The request and the forecast for a host's disk. right_sizing_disk() returns false if there is too little history. */
+/* The request and the forecast for a host's disk. right_sizing_forecast_disk() returns false if there is too little
+ * history. */
 struct get_history right_sizing_disk_query(int64_t now_ms, struct arena *mem);
-bool right_sizing_disk(struct capacity_full *ret, const struct history_values *response,
-                       struct arena *mem);
+bool right_sizing_forecast_disk(struct capacity_full *ret, const struct history_values *response,
+                                struct arena *mem);
 /* Prints nothing for a disk that is not filling up. */
 void right_sizing_print_disk(struct buf *out, struct bytes host, const struct capacity_full *full);
 json_t *right_sizing_disk_json(struct bytes host, const struct capacity_full *full);

@@ -9,7 +9,7 @@
 #define COST_MAX            1000000000.0
 #define DEFAULT_IN_TIME_PPM 990000 /* for a service without an availability SLO */
 /* A step counts in full even if the cluster is younger, so long steps would exaggerate a short outage. */
-#define STEPS 1440
+#define STEPS_PER_SPAN 1440
 
 struct get_history slo_query(const char *pattern, uint32_t span, int64_t now_ms, struct arena *mem)
 {
@@ -20,7 +20,7 @@ struct get_history slo_query(const char *pattern, uint32_t span, int64_t now_ms,
                                 .series_n = 1,
                                 .from_ms = now_ms - sla_spans[span].ms,
                                 .to_ms = now_ms,
-                                .step_ms = (uint32_t)(sla_spans[span].ms / STEPS)};
+                                .step_ms = (uint32_t)(sla_spans[span].ms / STEPS_PER_SPAN)};
 }
 
 /* Evaluates all series whose names have this prefix and suffix. */
@@ -84,8 +84,8 @@ static uint64_t service_cost_cents(const struct member_list *members, const stru
 struct sla_service slo_evaluate(const struct slo_input *input, struct bytes name,
                                 const struct service_spec *spec, struct arena *mem)
 {
-    const char *of_service = arena_printf(mem, "service/" BYTES_FMT "/", BYTES_ARG(name));
-    const char *of_instances = arena_printf(mem, "instance/" BYTES_FMT "/", BYTES_ARG(name));
+    const char *service_prefix = arena_printf(mem, "service/" BYTES_FMT "/", BYTES_ARG(name));
+    const char *instance_prefix = arena_printf(mem, "instance/" BYTES_FMT "/", BYTES_ARG(name));
     struct sla_service row = {.name = name,
                               .available_ppm = spec->sla.available_ppm,
                               .latency_p95_ms = spec->sla.latency_p95_ms,
@@ -95,8 +95,9 @@ struct sla_service slo_evaluate(const struct slo_input *input, struct bytes name
 
     for (uint32_t span = 0; span < SLA_SPANS; span++) {
         row.available[span] =
-            evaluate_span(input, span, of_service, "/available", row.available_ppm, mem);
-        row.latency[span] = evaluate_span(input, span, of_instances, "/in_time", in_time_ppm, mem);
+            evaluate_span(input, span, service_prefix, "/available", row.available_ppm, mem);
+        row.latency[span] =
+            evaluate_span(input, span, instance_prefix, "/in_time", in_time_ppm, mem);
     }
     return row;
 }

@@ -149,7 +149,7 @@ static void print_value(struct buf *out, enum figure_unit unit, uint64_t value_p
     struct buf text = {0};
 
     if (value_plus_one)
-        chart_metric(&text, unit, value_plus_one - 1);
+        chart_print_value(&text, unit, value_plus_one - 1);
     buf_printf(out, "%*s", width, text.len ? buf_cstr(&text) : "-");
     buf_deinit(&text);
 }
@@ -179,31 +179,31 @@ static void print_hosts(struct buf *out, const struct top *t, uint32_t max)
 
 static void print_instances(struct buf *out, const struct top *t, uint32_t max)
 {
-    int width = 8, host = 8;
-    bool shown[METRICS];
+    int width = 8, host_width = 8;
+    bool visible[METRICS];
 
-    for (size_t f = 0; f < METRICS; f++)
-        shown[f] = !metrics[f].optional;
+    for (size_t col = 0; col < METRICS; col++)
+        visible[col] = !metrics[col].optional;
     for (uint32_t i = 0; i < t->instances_n; i++) {
         width = widen_column(width, t->instances[i].name);
-        host = widen_column(host, t->instances[i].host);
-        for (size_t f = 0; f < METRICS; f++)
-            shown[f] |= t->instances[i].values[f] > 0;
+        host_width = widen_column(host_width, t->instances[i].host);
+        for (size_t col = 0; col < METRICS; col++)
+            visible[col] |= t->instances[i].values[col] > 0;
     }
-    buf_printf(out, "\n%-*s  %-*s", width, "INSTANCE", host, "HOST");
-    for (size_t f = 0; f < METRICS; f++) {
-        if (shown[f])
-            buf_printf(out, "  %*s", metrics[f].width, metrics[f].title);
+    buf_printf(out, "\n%-*s  %-*s", width, "INSTANCE", host_width, "HOST");
+    for (size_t col = 0; col < METRICS; col++) {
+        if (visible[col])
+            buf_printf(out, "  %*s", metrics[col].width, metrics[col].title);
     }
     buf_byte(out, '\n');
     for (uint32_t i = 0; i < t->instances_n && i < max; i++) {
         print_cell(out, t->instances[i].name, width);
-        print_cell(out, t->instances[i].host, host);
-        for (size_t f = 0; f < METRICS; f++) {
-            if (!shown[f])
+        print_cell(out, t->instances[i].host, host_width);
+        for (size_t col = 0; col < METRICS; col++) {
+            if (!visible[col])
                 continue;
-            buf_str(out, f == CPU ? "" : "  ");
-            print_value(out, metrics[f].unit, t->instances[i].values[f], metrics[f].width);
+            buf_str(out, col == CPU ? "" : "  ");
+            print_value(out, metrics[col].unit, t->instances[i].values[col], metrics[col].width);
         }
         buf_byte(out, '\n');
     }
@@ -244,16 +244,16 @@ json_t *top_json(const struct top *t)
     }
     for (uint32_t i = 0; i < t->instances_n; i++) {
         const struct top_instance *instance = &t->instances[i];
-        json_t *one = json_pack("{s:o, s:o}", "name", json_of_name(instance->name), "host",
-                                json_of_name(instance->host));
+        json_t *object = json_pack("{s:o, s:o}", "name", json_of_name(instance->name), "host",
+                                   json_of_name(instance->host));
 
-        for (size_t f = 0; f < METRICS; f++)
+        for (size_t col = 0; col < METRICS; col++)
             json_object_set_new(
-                one, metrics[f].json_name,
-                metrics[f].unit != FIGURE_UNIT_BYTES ? json_of_value(instance->values[f], 1000)
-                : instance->values[f] ? json_integer((json_int_t)instance->values[f] - 1)
-                                      : json_null());
-        json_array_append_new(instances, one);
+                object, metrics[col].json_name,
+                metrics[col].unit != FIGURE_UNIT_BYTES ? json_of_value(instance->values[col], 1000)
+                : instance->values[col] ? json_integer((json_int_t)instance->values[col] - 1)
+                                        : json_null());
+        json_array_append_new(instances, object);
     }
     return json_pack("{s:o, s:o}", "hosts", hosts, "instances", instances);
 }

@@ -16,11 +16,11 @@ void anomaly_init(struct anomaly *a, uint32_t step_s)
 /* Scores the novelty of a value. Like the forecast, it works on square roots. */
 static float score_value(struct anomaly *a, uint64_t at_s, float root)
 {
-    float near, share = novelty_add(&a->value, (uint32_t)(at_s / HOUR_S), root,
-                                    .1f * fmaxf(a->value.max, root), &near);
+    float near, distance = novelty_add(&a->value, (uint32_t)(at_s / HOUR_S), root,
+                                       .1f * fmaxf(a->value.max, root), &near);
 
-    a->near = (double)near * near;
-    return log2f(1 + share / NOVELTY_UNIT);
+    a->nearest_value = (double)near * near;
+    return log2f(1 + distance / NOVELTY_UNIT);
 }
 
 /* Scores the novelty of the mean of the recent forecast errors. */
@@ -38,15 +38,16 @@ static float score_residuals(struct anomaly *a, uint64_t at_s)
                                NOVELTY_UNIT);
 }
 
-static bool is_alarm(struct anomaly *a, uint64_t at_s)
+static bool try_raise_alarm(struct anomaly *a, uint64_t at_s)
 {
     if (a->score < ANOMALY_ALARM || at_s < a->begin_s + WARM_UP_S)
         return false;
     if (a->alarm_s && at_s >= a->alarm_s &&
-        at_s - a->alarm_s < (uint64_t)ANOMALY_QUIET * a->forecast.step_s && a->score <= a->worst)
+        at_s - a->alarm_s < (uint64_t)ANOMALY_COOLDOWN * a->forecast.step_s &&
+        a->score <= a->alarm_score)
         return false;
     a->alarm_s = at_s;
-    a->worst = a->score;
+    a->alarm_score = a->score;
     return true;
 }
 
@@ -63,11 +64,11 @@ bool anomaly_add(struct anomaly *a, uint64_t at_s, double value)
 
     if (!a->begin_s || at_s < a->begin_s)
         a->begin_s = at_s;
-    a->expected = a->forecast.next;
+    a->expected = a->forecast.predicted;
     minutes_add(&a->forecast, at_s, value);
     float single = score_value(a, at_s, root), hour = score_residuals(a, at_s);
 
     a->score = single + hour;
     a->sustained = hour > single;
-    return is_alarm(a, at_s);
+    return try_raise_alarm(a, at_s);
 }

@@ -35,7 +35,7 @@ static double *copy_measured(const uint64_t *values, size_t n, size_t *ret_n)
     return ret;
 }
 
-static uint64_t quantile_with_headroom(const uint64_t *values, size_t n, double part)
+static uint64_t quantile_with_headroom(const uint64_t *values, size_t n, double quantile)
 {
     size_t known;
     double *sorted = copy_measured(values, n, &known);
@@ -43,18 +43,18 @@ static uint64_t quantile_with_headroom(const uint64_t *values, size_t n, double 
 
     if (known >= CAPACITY_VALUES_MIN) {
         qsort(sorted, known, sizeof(*sorted), compare_doubles);
-        ret = (uint64_t)(HEADROOM * sorted[(size_t)(part * (double)(known - 1))] + .5);
+        ret = (uint64_t)(HEADROOM * sorted[(size_t)(quantile * (double)(known - 1))] + .5);
     }
     mem_free(sorted);
     return ret;
 }
 
-uint64_t capacity_cpu(const uint64_t *used, size_t n)
+uint64_t capacity_estimate_cpu(const uint64_t *used, size_t n)
 {
     return quantile_with_headroom(used, n, .95);
 }
 
-uint64_t capacity_memory(const uint64_t *used, size_t n)
+uint64_t capacity_estimate_memory(const uint64_t *used, size_t n)
 {
     return quantile_with_headroom(used, n, 1);
 }
@@ -67,18 +67,18 @@ struct growth { /* per day */
 };
 
 /* Consecutive days are correlated, so the deviation is widened by the lag-1 autocorrelation. */
-static struct growth growth_of(const double *free_bytes, size_t n)
+static struct growth estimate_growth(const double *free_bytes, size_t n)
 {
     struct growth g = {.days = (double)(n - 1)};
     double squares = 0, products = 0, before = 0;
 
     g.mean = (free_bytes[0] - free_bytes[n - 1]) / g.days;
     for (size_t i = 1; i < n; i++) {
-        double off = free_bytes[i - 1] - free_bytes[i] - g.mean;
+        double delta = free_bytes[i - 1] - free_bytes[i] - g.mean;
 
-        squares += off * off;
-        products += off * before;
-        before = off;
+        squares += delta * delta;
+        products += delta * before;
+        before = delta;
     }
     double correlation = squares > 0 ? products / squares : 0;
 
@@ -89,14 +89,14 @@ static struct growth growth_of(const double *free_bytes, size_t n)
 
 /* Finds by bisection the day on which `left` bytes are used up, for growth `sigmas` standard deviations from the
  * mean. */
-static uint32_t days_until_used(const struct growth *g, double left, double side)
+static uint32_t days_until_used(const struct growth *g, double left, double sigmas)
 {
     double low = 0, high = CAPACITY_DAYS_MAX;
 
     for (int i = 0; i < 40; i++) {
         double day = (low + high) / 2;
 
-        if (g->mean * day + side * g->deviation * sqrt(day + day * day / g->days) < left)
+        if (g->mean * day + sigmas * g->deviation * sqrt(day + day * day / g->days) < left)
             low = day;
         else
             high = day;
@@ -104,14 +104,14 @@ static uint32_t days_until_used(const struct growth *g, double left, double side
     return (uint32_t)(high + .5);
 }
 
-bool capacity_full_in(const uint64_t *free_bytes, size_t days, struct capacity_full *ret)
+bool capacity_forecast_full(const uint64_t *free_bytes, size_t days, struct capacity_full *ret)
 {
     size_t n;
     double *known = copy_measured(free_bytes, days, &n);
     bool enough = n > CAPACITY_DAYS_MIN;
 
     if (enough) {
-        struct growth g = growth_of(known, n);
+        struct growth g = estimate_growth(known, n);
 
         *ret = (struct capacity_full){days_until_used(&g, known[n - 1], Z_80),
                                       days_until_used(&g, known[n - 1], 0),
@@ -135,13 +135,13 @@ static double mean_of(const double *y, size_t n)
 /* Returns the autocorrelation at `lag`: 0 for none, 1 for an exact repetition. */
 static double autocorrelation_at(const double *y, size_t n, size_t lag)
 {
-    double mean = mean_of(y, n), all = 1e-9, together = 0;
+    double mean = mean_of(y, n), squares = 1e-9, products = 0;
 
     for (size_t i = 0; i < n; i++)
-        all += (y[i] - mean) * (y[i] - mean);
+        squares += (y[i] - mean) * (y[i] - mean);
     for (size_t i = lag; i < n; i++)
-        together += (y[i] - mean) * (y[i - lag] - mean);
-    return together / (double)(n - lag) / (all / (double)n);
+        products += (y[i] - mean) * (y[i - lag] - mean);
+    return products / (double)(n - lag) / (squares / (double)n);
 }
 
 /* Detects a trend, up or down, in the daily means. Kendall's tau must be at least 0.5 in size, and the Theil-Sen
@@ -149,20 +149,20 @@ static double autocorrelation_at(const double *y, size_t n, size_t lag)
 static bool has_trend(const double *y, size_t n, double *ret_slope)
 {
     size_t days = n / DAY, pairs = 0;
-    double *slopes = mem_alloc(days * days * sizeof(*slopes)), above = 0;
+    double *slopes = mem_alloc(days * days * sizeof(*slopes)), concordance = 0;
 
     for (size_t i = 0; i < days; i++) {
         for (size_t k = i + 1; k < days; k++) {
             double rise = mean_of(y + k * DAY, DAY) - mean_of(y + i * DAY, DAY);
 
             slopes[pairs++] = rise / (double)(k - i);
-            above += rise > 0 ? 1 : rise < 0 ? -1 : 0;
+            concordance += rise > 0 ? 1 : rise < 0 ? -1 : 0;
         }
     }
     qsort(slopes, pairs, sizeof(*slopes), compare_doubles);
     *ret_slope = slopes[pairs / 2] / DAY;
     mem_free(slopes);
-    return fabs(above) >= .5 * (double)pairs &&
+    return fabs(concordance) >= .5 * (double)pairs &&
            fabs(*ret_slope * (double)n) >= .2 * fabs(mean_of(y, n));
 }
 

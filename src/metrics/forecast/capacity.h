@@ -16,14 +16,14 @@
 #define CAPACITY_DAYS_MAX   3660u
 
 /* These return METRIC_NONE if there is too little history. */
-uint64_t capacity_cpu(const uint64_t *used, size_t n);
-uint64_t capacity_memory(const uint64_t *used, size_t n);
+uint64_t capacity_estimate_cpu(const uint64_t *used, size_t n);
+uint64_t capacity_estimate_memory(const uint64_t *used, size_t n);
 
 struct capacity_full { /* days after the last value; CAPACITY_DAYS_MAX means later or never */
     uint32_t soonest, likely, latest; /* `soonest` and `latest` bound the 80 % interval */
 };
 /* `free_bytes` has one value per day. Returns false if there is too little history. */
-bool capacity_full_in(const uint64_t *free_bytes, size_t days, struct capacity_full *ret);
+bool capacity_forecast_full(const uint64_t *free_bytes, size_t days, struct capacity_full *ret);
 
 enum capacity_kind {
     CAPACITY_UNKNOWN, /* less than two weeks of history */

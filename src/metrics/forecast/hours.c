@@ -29,8 +29,8 @@ static const struct model daily = {
 struct scaled { /* the series standardized to mean 0 and deviation 1, followed by its forecast */
     double z[HOURS_INPUT_MAX + HOURS_AHEAD];
     size_t n;
-    bool logs; /* all values were positive, so logarithms are used and growth is multiplicative */
-    double mean, spread, min, max;
+    bool is_log; /* all values were positive, so logarithms are used and growth is multiplicative */
+    double mean, stddev, min, max;
 };
 
 typedef double double_pair __attribute__((vector_size(16)));
@@ -62,18 +62,18 @@ static void standardize_series(struct scaled *s, const double *means, size_t n)
 {
     double sum = 0;
 
-    *s = (struct scaled){.n = n, .logs = true, .min = HUGE_VAL, .max = -HUGE_VAL};
+    *s = (struct scaled){.n = n, .is_log = true, .min = HUGE_VAL, .max = -HUGE_VAL};
     for (size_t i = 0; i < n; i++)
-        s->logs = s->logs && means[i] > 0;
+        s->is_log = s->is_log && means[i] > 0;
     for (size_t i = 0; i < n; i++) {
-        s->z[i] = s->logs ? log(means[i]) : means[i];
+        s->z[i] = s->is_log ? log(means[i]) : means[i];
         sum += s->z[i];
     }
     s->mean = sum / (double)n;
     for (size_t i = 0; i < n; i++)
         s->z[i] -= s->mean;
-    s->spread = sqrt(dot_product(s->z, s->z, n) / (double)n) + 1e-9;
-    double factor = 1 / s->spread;
+    s->stddev = sqrt(dot_product(s->z, s->z, n) / (double)n) + 1e-9;
+    double factor = 1 / s->stddev;
 
     for (size_t i = 0; i < n; i++) {
         s->z[i] *= factor;
@@ -97,20 +97,20 @@ static bool is_consecutive_lag(const struct model *m, size_t column)
  * ones. */
 static void fit_model(const struct model *m, const struct scaled *s, double *ret_b)
 {
-    double a[RIDGE_CELLS(RIDGE_MAX)], c[RIDGE_MAX], rest[HOURS_INPUT_MAX], ones[HOURS_INPUT_MAX];
+    double a[RIDGE_CELLS(RIDGE_MAX)], c[RIDGE_MAX], target[HOURS_INPUT_MAX], ones[HOURS_INPUT_MAX];
     const double *columns[RIDGE_MAX] = {ones};
     size_t begin = m->lags[m->lags_n - 1], rows = s->n - begin, n = m->lags_n + 1;
     double *cell = a;
 
     for (size_t i = 0; i < rows; i++) {
         ones[i] = 1;
-        rest[i] = s->z[begin + i];
+        target[i] = s->z[begin + i];
     }
     ones[rows] = 1; /* shift_dot_product() reads this element */
     for (size_t k = 1; k < n; k++) {
         columns[k] = s->z + begin - m->lags[k - 1];
         for (size_t i = 0; i < rows && m->prior[k - 1] != 0; i++)
-            rest[i] -= m->prior[k - 1] * columns[k][i];
+            target[i] -= m->prior[k - 1] * columns[k][i];
     }
     for (size_t i = 0; i < n; i++) {
         for (size_t k = 0; k <= i; k++, cell++) {
@@ -121,7 +121,7 @@ static void fit_model(const struct model *m, const struct scaled *s, double *ret
                                             rows)
                         : dot_product(columns[i], columns[k], rows);
         }
-        c[i] = dot_product(columns[i], rest, rows);
+        c[i] = dot_product(columns[i], target, rows);
     }
     ridge_solve(a, c, (unsigned)n, m->lambda, ret_b);
 }
@@ -138,8 +138,8 @@ static void extend_series(const struct model *m, struct scaled *s, const double 
             sum += (b[k + 1] + m->prior[k]) * s->z[s->n + h - m->lags[k]];
         sum = fmin(s->max + .5, fmax(s->min - .5, sum));
         s->z[s->n + h] = sum;
-        sum = sum * s->spread + s->mean;
-        ret_next[h] = s->logs ? exp(sum) : sum;
+        sum = sum * s->stddev + s->mean;
+        ret_next[h] = s->is_log ? exp(sum) : sum;
     }
 }
 

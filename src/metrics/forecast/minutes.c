@@ -54,22 +54,23 @@ static void update_error_bound(struct minutes *m, float residual)
         m->p90_factor += .018f;
     else if (m->p90_factor > .002f)
         m->p90_factor -= .002f;
-    m->error += (size - m->error) * (m->values < 100 ? 1 / ((float)m->values + 1) : .01f);
+    m->error += (size - m->error) * (m->values_n < 100 ? 1 / ((float)m->values_n + 1) : .01f);
 }
 
 static void train_model(struct minutes *m, uint64_t step, float root)
 {
-    const struct minutes_prediction *then = &m->past[(step - m->ahead) % (MINUTES_AHEAD_MAX + 1)];
+    const struct minutes_prediction *pred =
+        &m->pending[(step - m->ahead) % (MINUTES_AHEAD_MAX + 1)];
     double x[MINUTES_FEATURES];
 
     m->residual = 0;
-    if (step <= m->ahead || then->step != (uint32_t)(step - m->ahead))
+    if (step <= m->ahead || pred->step != (uint32_t)(step - m->ahead))
         return;
     for (unsigned i = 0; i < MINUTES_FEATURES; i++)
-        x[i] = then->x[i];
-    ridge_add(m->a, m->c, MINUTES_FEATURES, x,
-              clamp_abs((root - then->root) / then->scale, TARGET_LIMIT), FORGETTING);
-    m->residual = root - then->predicted;
+        x[i] = pred->x[i];
+    ridge_add(m->xtx, m->xty, MINUTES_FEATURES, x,
+              clamp_abs((root - pred->root) / pred->scale, TARGET_LIMIT), FORGETTING);
+    m->residual = root - pred->predicted;
     update_error_bound(m, m->residual);
 }
 
@@ -77,20 +78,20 @@ static void train_model(struct minutes *m, uint64_t step, float root)
 
 static void reset_averages(struct minutes *m, float root)
 {
-    m->root = m->quick = m->middle = m->slow = root;
-    if (m->values == 0)
+    m->root = m->fast = m->medium = m->slow = root;
+    if (m->values_n == 0)
         m->scale = .05f * root;
 }
 
 static void update_averages(struct minutes *m, float root)
 {
-    if (m->values > 0)
+    if (m->values_n > 0)
         m->scale += (fabsf(root - m->root) - m->scale) *
-                    (m->values < 100 ? 1 / ((float)m->values + 1) : .01f);
+                    (m->values_n < 100 ? 1 / ((float)m->values_n + 1) : .01f);
     if (!(m->scale > SCALE_FLOOR))
         m->scale = SCALE_FLOOR;
-    m->quick += (root - m->quick) / 3;
-    m->middle += (root - m->middle) / 8;
+    m->fast += (root - m->fast) / 3;
+    m->medium += (root - m->medium) / 8;
     m->slow += (root - m->slow) / 30;
 }
 
@@ -109,32 +110,32 @@ static void set_profile_features(const struct minutes *m, const struct profile *
 
 static void make_prediction(struct minutes *m, uint64_t step, float root)
 {
-    struct minutes_prediction *g = &m->past[step % (MINUTES_AHEAD_MAX + 1)];
+    struct minutes_prediction *pred = &m->pending[step % (MINUTES_AHEAD_MAX + 1)];
     uint64_t at_s = step * m->step_s + m->step_s / 2;
     double b[MINUTES_FEATURES], sum = 0;
 
-    g->x[1] = m->quick - root;
-    g->x[2] = m->middle - root;
-    g->x[3] = m->slow - root;
-    g->x[4] = m->root - root;
-    set_profile_features(m, &m->day, at_s, root, &g->x[5]);
-    set_profile_features(m, &m->week, at_s, root, &g->x[7]);
+    pred->x[1] = m->fast - root;
+    pred->x[2] = m->medium - root;
+    pred->x[3] = m->slow - root;
+    pred->x[4] = m->root - root;
+    set_profile_features(m, &m->day, at_s, root, &pred->x[5]);
+    set_profile_features(m, &m->week, at_s, root, &pred->x[7]);
     for (unsigned i = 1; i < MINUTES_FEATURES; i++)
-        g->x[i] = clamp_abs(g->x[i] / m->scale, FEATURE_LIMIT);
-    g->x[0] = .3f;
-    ridge_solve(m->a, m->c, MINUTES_FEATURES, LAMBDA, b);
+        pred->x[i] = clamp_abs(pred->x[i] / m->scale, FEATURE_LIMIT);
+    pred->x[0] = .3f;
+    ridge_solve(m->xtx, m->xty, MINUTES_FEATURES, LAMBDA, b);
     for (unsigned i = 0; i < MINUTES_FEATURES; i++)
-        sum += b[i] * g->x[i];
-    g->step = (uint32_t)step;
-    g->root = root;
-    g->scale = m->scale;
-    g->predicted = root + (float)sum * m->scale;
-    if (!(g->predicted > 0))
-        g->predicted = 0;
-    float high = g->predicted + m->p90_factor * m->error;
+        sum += b[i] * pred->x[i];
+    pred->step = (uint32_t)step;
+    pred->root = root;
+    pred->scale = m->scale;
+    pred->predicted = root + (float)sum * m->scale;
+    if (!(pred->predicted > 0))
+        pred->predicted = 0;
+    float high = pred->predicted + m->p90_factor * m->error;
 
-    m->next = (double)g->predicted * g->predicted;
-    m->high = (double)high * high;
+    m->predicted = (double)pred->predicted * pred->predicted;
+    m->p90 = (double)high * high;
 }
 
 void minutes_add(struct minutes *m, uint64_t at_s, double value)
@@ -143,7 +144,7 @@ void minutes_add(struct minutes *m, uint64_t at_s, double value)
     float root = root_of(value);
 
     if (step <= m->step)
-        memset(m->past, 0, sizeof(m->past));
+        memset(m->pending, 0, sizeof(m->pending));
     if (m->step == 0 || step <= m->step || step - m->step > GAP_MAX)
         reset_averages(m, root);
     train_model(m, step, root);
@@ -152,5 +153,5 @@ void minutes_add(struct minutes *m, uint64_t at_s, double value)
     make_prediction(m, step, root);
     m->root = root;
     m->step = step;
-    m->values++;
+    m->values_n++;
 }

@@ -23,19 +23,19 @@ struct minutes_prediction { /* kept until the predicted step arrives */
 struct minutes {
     uint32_t step_s, ahead; /* step length; forecast horizon in steps */
     uint64_t step;          /* step of the last value; 0 if there was none */
-    uint32_t values;
+    uint32_t values_n;
     /* Square roots: the last value, and EWMAs over about 3, 8 and 30 steps. */
-    float root, quick, middle, slow;
+    float root, fast, medium, slow;
     float scale; /* mean absolute difference between consecutive roots */
     /* Mean absolute forecast error, and the multiple of it that gives the p90. */
     float error, p90_factor;
     struct profile day, week;
     /* The normal equations of the ridge regression (ridge.h). */
-    double a[RIDGE_CELLS(MINUTES_FEATURES)], c[MINUTES_FEATURES];
-    struct minutes_prediction past[MINUTES_AHEAD_MAX + 1];
+    double xtx[RIDGE_CELLS(MINUTES_FEATURES)], xty[MINUTES_FEATURES];
+    struct minutes_prediction pending[MINUTES_AHEAD_MAX + 1];
     /* Results of minutes_add(): */
-    double next, high; /* the forecast `ahead` steps from now, and its p90 */
-    float residual;    /* the last value's root minus its forecast; 0 if there was no forecast */
+    double predicted, p90; /* the forecast `ahead` steps from now, and its p90 */
+    float residual; /* the last value's root minus its forecast; 0 if there was no forecast */
 };
 
 /* Values arrive every `step_s`. The horizon `ahead` is 1 to MINUTES_AHEAD_MAX steps. */

@@ -14,10 +14,10 @@ static void init_range(struct novelty *n, float value)
 /* Advances to `span`, expiring old hits. */
 static void age_buckets(struct novelty *n, uint32_t span)
 {
-    uint32_t by = span - n->span;
+    uint32_t elapsed = span - n->span;
 
-    for (unsigned i = 0; by && i < NOVELTY_BUCKETS; i++)
-        n->ttl[i] = (uint8_t)(n->ttl[i] > by ? n->ttl[i] - by : 0);
+    for (unsigned i = 0; elapsed && i < NOVELTY_BUCKETS; i++)
+        n->ttl[i] = (uint8_t)(n->ttl[i] > elapsed ? n->ttl[i] - elapsed : 0);
     n->span = span;
 }
 
@@ -45,11 +45,11 @@ static bool is_seen(const struct novelty *n, int i)
 /* Returns the signed distance to the nearest recently hit bucket, or NOVELTY_BUCKETS if there is none. */
 static int find_nearest_hit(const struct novelty *n, int at)
 {
-    for (int away = 0; away < NOVELTY_BUCKETS; away++) {
-        if (is_seen(n, at - away))
-            return -away;
-        if (is_seen(n, at + away))
-            return away;
+    for (int offset = 0; offset < NOVELTY_BUCKETS; offset++) {
+        if (is_seen(n, at - offset))
+            return -offset;
+        if (is_seen(n, at + offset))
+            return offset;
     }
     return NOVELTY_BUCKETS;
 }
@@ -68,12 +68,12 @@ float novelty_add(struct novelty *n, uint32_t hour, float value, float range, fl
     int at = (int)((value - n->low) / n->width);
 
     at = at < NOVELTY_BUCKETS ? at : NOVELTY_BUCKETS - 1;
-    int away = find_nearest_hit(n, at);
-    float far = fabsf((float)away) * n->width, all = fmaxf(n->max - n->min, range);
+    int offset = find_nearest_hit(n, at);
+    float distance = fabsf((float)offset) * n->width, scale = fmaxf(n->max - n->min, range);
 
-    *ret_near = away == NOVELTY_BUCKETS ? value : value + (float)away * n->width;
+    *ret_near = offset == NOVELTY_BUCKETS ? value : value + (float)offset * n->width;
     n->ttl[at] = NOVELTY_HOURS / NOVELTY_SPAN;
     n->min = fminf(n->min, value);
     n->max = fmaxf(n->max, value);
-    return first || away == 0 ? 0 : all > far ? far / all : 1;
+    return first || offset == 0 ? 0 : scale > distance ? distance / scale : 1;
 }

@@ -7,21 +7,22 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define PROFILE_PARTS_MAX 168
+#define PROFILE_INTERVALS_MAX 168
 
 struct profile {
     uint32_t period_s;
-    uint16_t parts;
+    uint16_t intervals;
     uint16_t current;   /* the interval being accumulated */
     uint32_t current_n; /* number of values accumulated */
     float current_sum;  /* their sum */
-    uint8_t plain;      /* an interval uses the arithmetic mean for its first `warmup` periods */
+    uint8_t warmup;     /* an interval uses the arithmetic mean for its first `warmup` periods */
     float weight;       /* EWMA weight of each later period */
-    uint8_t seen[PROFILE_PARTS_MAX / 2]; /* periods seen per interval, capped at 15; 4 bits each */
-    float mean[PROFILE_PARTS_MAX];
+    uint8_t
+        seen[PROFILE_INTERVALS_MAX / 2]; /* periods seen per interval, capped at 15; 4 bits each */
+    float mean[PROFILE_INTERVALS_MAX];
 };
 
-void profile_init(struct profile *p, uint32_t period_s, unsigned parts, unsigned plain,
+void profile_init(struct profile *p, uint32_t period_s, unsigned intervals, unsigned warmup,
                   float weight);
 
 /* `at_s` is Unix time, and should not decrease. */

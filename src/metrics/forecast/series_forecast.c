@@ -65,10 +65,10 @@ static void score_minute(struct accuracy *acc, const uint64_t *values, uint32_t 
     if (i < DAY_MINUTES)
         return;
     acc->values++;
-    acc->covered += value <= m->high;
+    acc->covered += value <= m->p90;
     if (values[i - DAY_MINUTES] == METRIC_NONE)
         return;
-    acc->error += fabs(value - m->next);
+    acc->error += fabs(value - m->predicted);
     acc->naive += fabs(value - (double)values[i - DAY_MINUTES]);
     acc->n++;
 }
@@ -107,8 +107,8 @@ static void forecast_minutes(const struct window *older, const uint64_t *older_v
         replay_history(m, older, older_values, w, values, i == 0 ? &acc : NULL);
         if (m->step + STALE_MINUTES < (w->from_s + (uint64_t)w->steps * w->step_s) / MINUTE_S)
             break;
-        ret->minutes[i] = round_value(m->next);
-        ret->high[i] = round_value(m->high);
+        ret->minutes[i] = round_value(m->predicted);
+        ret->high[i] = round_value(m->p90);
         ret->minutes_n++;
     }
     if (acc.n >= SCORED_MIN)

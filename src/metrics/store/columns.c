@@ -25,7 +25,7 @@ static uint32_t position_of(const struct columns *c, struct bytes name)
     return low;
 }
 
-static bool is_at(const struct columns *c, uint32_t pos, struct bytes name)
+static bool has_name_at(const struct columns *c, uint32_t pos, struct bytes name)
 {
     return pos < c->count && bytes_equal(name_of(&c->entries[c->by_name[pos]]), name);
 }
@@ -52,7 +52,7 @@ void columns_init(struct columns *c, const struct layout *l)
 {
     *c = (struct columns){.entries = l->entries, .max = l->shape.columns};
     c->by_name = mem_alloc(c->max * sizeof(*c->by_name));
-    c->seen = mem_alloc(c->max * sizeof(*c->seen));
+    c->last_row = mem_alloc(c->max * sizeof(*c->last_row));
     for (uint32_t i = 0; i < c->max; i++) {
         if (layout_entry_is_valid(&c->entries[i]) &&
             columns_find(c, name_of(&c->entries[i])) == COLUMNS_NONE)
@@ -65,40 +65,40 @@ void columns_init(struct columns *c, const struct layout *l)
 void columns_deinit(struct columns *c)
 {
     mem_free(c->by_name);
-    mem_free(c->seen);
+    mem_free(c->last_row);
 }
 
 uint32_t columns_find(const struct columns *c, struct bytes name)
 {
     uint32_t pos = position_of(c, name);
 
-    return is_at(c, pos, name) ? c->by_name[pos] : COLUMNS_NONE;
+    return has_name_at(c, pos, name) ? c->by_name[pos] : COLUMNS_NONE;
 }
 
-static bool is_in_use(const struct columns *c, uint32_t column, uint32_t number)
+static bool is_in_use(const struct columns *c, uint32_t column, uint32_t row)
 {
-    return c->seen[column] && c->seen[column] + 1 >= number;
+    return c->last_row[column] && c->last_row[column] + 1 >= row;
 }
 
 /* Returns a free column, or else the least recently written one that is not in use. */
-static uint32_t choose_column(const struct columns *c, uint32_t number)
+static uint32_t choose_column(const struct columns *c, uint32_t row)
 {
     uint32_t best = COLUMNS_NONE;
 
     for (uint32_t i = 0; i < c->max; i++) {
         if (!c->entries[i].name_len)
             return i;
-        if (!is_in_use(c, i, number) &&
-            (best == COLUMNS_NONE || c->entries[i].last < c->entries[best].last))
+        if (!is_in_use(c, i, row) && (best == COLUMNS_NONE || c->entries[i].last_write_step <
+                                                                  c->entries[best].last_write_step))
             best = i;
     }
     return best;
 }
 
-uint32_t columns_assign(struct columns *c, const struct history_point *p, uint32_t number,
+uint32_t columns_assign(struct columns *c, const struct history_point *p, uint32_t row,
                         const uint32_t since[LAYOUT_RINGS])
 {
-    uint32_t column = choose_column(c, number);
+    uint32_t column = choose_column(c, row);
 
     if (column == COLUMNS_NONE)
         return column;

@@ -10,7 +10,8 @@ struct columns {
     struct layout_entry *entries; /* points into the file */
     uint32_t max, count;
     uint16_t *by_name; /* the columns in use, sorted by name */
-    uint32_t *seen; /* per column: the last row of the finest ring buffer that it was written in */
+    uint32_t
+        *last_row; /* per column: the last row of the finest ring buffer that it was written in */
 };
 
 /* Frees the columns of damaged entries. */
@@ -21,7 +22,7 @@ uint32_t columns_find(const struct columns *c, struct bytes name);
 /* Assigns a column to a new series: a free one, or one that was written neither in row number `row` nor in the
  * previous row. `since` is the series' first row in each ring buffer. Returns COLUMNS_NONE if there is no such
  * column. */
-uint32_t columns_assign(struct columns *c, const struct history_point *p, uint32_t number,
+uint32_t columns_assign(struct columns *c, const struct history_point *p, uint32_t row,
                         const uint32_t since[LAYOUT_RINGS]);
 
 #endif

@@ -14,7 +14,7 @@ const struct layout_shape history_shape = {
 /* ---- opening ---- */
 
 /* Returns the highest row number in a ring, or 0. A mark is a row's header: its number, time and checksums. */
-static uint32_t find_newest(const struct layout *file, unsigned ring)
+static uint32_t find_newest_row(const struct layout *file, unsigned ring)
 {
     uint32_t newest = 0;
 
@@ -38,7 +38,7 @@ int history_open(struct history **ret, void *memory, size_t bytes)
     h->file = file;
     columns_init(&h->columns, &h->file);
     for (unsigned i = 0; i < LAYOUT_RINGS; i++)
-        h->newest[i] = find_newest(&h->file, i);
+        h->newest[i] = find_newest_row(&h->file, i);
     h->row = mem_alloc(columns * sizeof(*h->row));
     h->sums = mem_alloc(columns * sizeof(*h->sums));
     h->counts = mem_alloc(columns * sizeof(*h->counts));
@@ -76,7 +76,7 @@ static uint32_t step_at(const struct history *h, unsigned ring, uint64_t wall_s)
     return (uint32_t)(wall_s / h->file.shape.rings[ring].step_s);
 }
 
-static bool is_of_step(const struct history *h, unsigned ring, uint32_t number, uint32_t step)
+static bool row_has_step(const struct history *h, unsigned ring, uint32_t number, uint32_t step)
 {
     const struct layout_mark *m = layout_mark(&h->file, ring, number);
 
@@ -84,11 +84,11 @@ static bool is_of_step(const struct history *h, unsigned ring, uint32_t number, 
 }
 
 /* Returns the number of the newest row if it covers `wall_s`, or else the next number. */
-static uint32_t row_for(const struct history *h, unsigned ring, uint64_t wall_s)
+static uint32_t row_number_at(const struct history *h, unsigned ring, uint64_t wall_s)
 {
     uint32_t newest = h->newest[ring];
 
-    return is_of_step(h, ring, newest, step_at(h, ring, wall_s)) ? newest : newest + 1;
+    return row_has_step(h, ring, newest, step_at(h, ring, wall_s)) ? newest : newest + 1;
 }
 
 static void write_row(struct history *h, unsigned ring, uint32_t number, uint64_t wall_s)
@@ -100,16 +100,16 @@ static void write_row(struct history *h, unsigned ring, uint32_t number, uint64_
 }
 
 static void put_point(struct history *h, uint32_t column, const struct history_point *p,
-                      const uint32_t numbers[LAYOUT_RINGS], uint32_t coarse_step)
+                      const uint32_t row_numbers[LAYOUT_RINGS], uint32_t coarse_step)
 {
     h->row[column] = packed_value_pack(p->value);
-    h->columns.seen[column] = numbers[0];
-    h->file.entries[column].last = coarse_step;
+    h->columns.last_row[column] = row_numbers[0];
+    h->file.entries[column].last_write_step = coarse_step;
 }
 
 /* Writes the existing series first, so that a new series cannot evict one of them. */
-static size_t put_all(struct history *h, const struct history_point *points, size_t n,
-                      const uint32_t numbers[LAYOUT_RINGS], uint32_t coarse_step)
+static size_t put_points(struct history *h, const struct history_point *points, size_t n,
+                         const uint32_t row_numbers[LAYOUT_RINGS], uint32_t coarse_step)
 {
     size_t refused = 0;
 
@@ -117,7 +117,7 @@ static size_t put_all(struct history *h, const struct history_point *points, siz
         uint32_t column = columns_find(&h->columns, points[i].series);
 
         if (column != COLUMNS_NONE)
-            put_point(h, column, &points[i], numbers, coarse_step);
+            put_point(h, column, &points[i], row_numbers, coarse_step);
     }
     for (size_t i = 0; i < n; i++) {
         if (!points[i].series.len || points[i].series.len > LAYOUT_NAME_MAX) {
@@ -126,12 +126,12 @@ static size_t put_all(struct history *h, const struct history_point *points, siz
         }
         if (columns_find(&h->columns, points[i].series) != COLUMNS_NONE)
             continue;
-        uint32_t column = columns_assign(&h->columns, &points[i], numbers[0], numbers);
+        uint32_t column = columns_assign(&h->columns, &points[i], row_numbers[0], row_numbers);
 
         if (column == COLUMNS_NONE)
             refused++;
         else
-            put_point(h, column, &points[i], numbers, coarse_step);
+            put_point(h, column, &points[i], row_numbers, coarse_step);
     }
     return refused;
 }
@@ -150,7 +150,7 @@ static void accumulate_row(struct history *h, uint32_t number)
     }
 }
 
-static void make_row(struct history *h)
+static void build_row_from_sums(struct history *h)
 {
     for (uint32_t i = 0; i < h->columns.max; i++) {
         h->row[i] = PACKED_VALUE_GAP;
@@ -162,10 +162,10 @@ static void make_row(struct history *h)
 
 /* Recomputes the current row of each coarser ring from the rows of ring 0, going back from the newest. Each ring's
  * step lies within a step of the next, so the sums carry over. */
-static void write_coarser_rings(struct history *h, const uint32_t numbers[LAYOUT_RINGS],
+static void write_coarser_rings(struct history *h, const uint32_t row_numbers[LAYOUT_RINGS],
                                 uint64_t wall_s)
 {
-    uint32_t number = numbers[0], step_s = h->file.shape.rings[0].step_s;
+    uint32_t number = row_numbers[0], step_s = h->file.shape.rings[0].step_s;
     uint32_t end = number > h->file.shape.rings[0].rows ? number - h->file.shape.rings[0].rows : 0;
 
     memset(h->sums, 0, h->columns.max * sizeof(*h->sums));
@@ -178,24 +178,24 @@ static void write_coarser_rings(struct history *h, const uint32_t numbers[LAYOUT
                 break;
             accumulate_row(h, number);
         }
-        make_row(h);
-        write_row(h, ring, numbers[ring], wall_s);
+        build_row_from_sums(h);
+        write_row(h, ring, row_numbers[ring], wall_s);
     }
 }
 
 size_t history_add(struct history *h, uint64_t wall_s, const struct history_point *points, size_t n)
 {
-    uint32_t numbers[LAYOUT_RINGS];
+    uint32_t row_numbers[LAYOUT_RINGS];
 
     for (unsigned i = 0; i < LAYOUT_RINGS; i++)
-        numbers[i] = row_for(h, i, wall_s);
-    if (numbers[0] == h->newest[0] && layout_row_is_valid(&h->file, 0, numbers[0]))
-        memcpy(h->row, layout_row(&h->file, 0, numbers[0]), h->columns.max * sizeof(*h->row));
+        row_numbers[i] = row_number_at(h, i, wall_s);
+    if (row_numbers[0] == h->newest[0] && layout_row_is_valid(&h->file, 0, row_numbers[0]))
+        memcpy(h->row, layout_row(&h->file, 0, row_numbers[0]), h->columns.max * sizeof(*h->row));
     else
         memset(h->row, 0, h->columns.max * sizeof(*h->row));
-    size_t refused = put_all(h, points, n, numbers, step_at(h, LAYOUT_RINGS - 1, wall_s));
+    size_t refused = put_points(h, points, n, row_numbers, step_at(h, LAYOUT_RINGS - 1, wall_s));
 
-    write_row(h, 0, numbers[0], wall_s);
-    write_coarser_rings(h, numbers, wall_s);
+    write_row(h, 0, row_numbers[0], wall_s);
+    write_coarser_rings(h, row_numbers, wall_s);
     return refused;
 }

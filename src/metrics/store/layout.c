@@ -27,7 +27,7 @@ static uint32_t compute_checksum(uint32_t seed, const void *data, size_t bytes)
     return (uint32_t)sum;
 }
 
-static size_t columns_bytes(const struct layout_shape *shape)
+static size_t row_bytes(const struct layout_shape *shape)
 {
     return shape->columns * sizeof(uint32_t);
 }
@@ -54,11 +54,11 @@ size_t layout_bytes(const struct layout_shape *shape)
     if (!is_valid_shape(shape))
         return 0;
     for (unsigned i = 0; i < LAYOUT_RINGS; i++)
-        bytes += shape->rings[i].rows * (sizeof(struct layout_mark) + columns_bytes(shape));
+        bytes += shape->rings[i].rows * (sizeof(struct layout_mark) + row_bytes(shape));
     return bytes;
 }
 
-void layout_make(void *memory, const struct layout_shape *shape)
+void layout_format(void *memory, const struct layout_shape *shape)
 {
     struct head head;
 
@@ -95,7 +95,7 @@ int layout_read(struct layout *ret, void *memory, size_t bytes)
     }
     for (unsigned i = 0; i < LAYOUT_RINGS; i++) {
         ret->rows[i] = (uint32_t *)(void *)p;
-        p += head.shape.rings[i].rows * columns_bytes(&head.shape);
+        p += head.shape.rings[i].rows * row_bytes(&head.shape);
     }
     return 0;
 }
@@ -119,7 +119,7 @@ static uint32_t mark_checksum(const struct layout_mark *m)
 
 static uint32_t row_checksum(const struct layout *l, unsigned ring, uint32_t number)
 {
-    return compute_checksum(number, layout_row(l, ring, number), columns_bytes(&l->shape));
+    return compute_checksum(number, layout_row(l, ring, number), row_bytes(&l->shape));
 }
 
 bool layout_mark_is_valid(const struct layout *l, unsigned ring, uint32_t at)

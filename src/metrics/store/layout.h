@@ -33,8 +33,8 @@ struct layout_shape {
 };
 
 struct layout_entry {
-    uint32_t last;     /* time of the last write, in steps of the last ring */
-    uint32_t checksum; /* covers the following fields, which never change */
+    uint32_t last_write_step; /* time of the last write, in steps of the last ring */
+    uint32_t checksum;        /* covers the following fields, which never change */
     /* Rows with a lower number belong to the column's previous series. */
     uint32_t since[LAYOUT_RINGS];
     uint8_t unit;    /* opaque */
@@ -62,7 +62,7 @@ struct layout { /* pointers into the file's memory */
 size_t layout_bytes(const struct layout_shape *shape);
 
 /* Initializes an empty file. `memory` must be zeroed, and aligned for any type. */
-void layout_make(void *memory, const struct layout_shape *shape);
+void layout_format(void *memory, const struct layout_shape *shape);
 
 enum { LAYOUT_FOREIGN = 1, LAYOUT_OTHER_VERSION = 2 };
 /* Points *ret into `memory` and returns 0. Returns LAYOUT_FOREIGN if it is not a history file or its header is

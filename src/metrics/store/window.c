@@ -5,7 +5,7 @@
 
 /* Returns the finest ring that reaches back to `from_s`, or else the last ring. A ring's newest row is incomplete,
  * so it does not count. */
-static unsigned ring_for(const struct layout_shape *shape, uint64_t from_s, uint64_t now_s)
+static unsigned choose_ring(const struct layout_shape *shape, uint64_t from_s, uint64_t now_s)
 {
     unsigned ring = 0;
 
@@ -21,7 +21,7 @@ static uint64_t rounded_up(uint64_t value, uint64_t step)
 }
 
 /* Counts the steps that overlap the period. */
-static uint64_t steps_in(uint64_t from_s, uint64_t span_s, uint64_t step_s)
+static uint64_t count_steps(uint64_t from_s, uint64_t span_s, uint64_t step_s)
 {
     return (from_s + span_s - 1) / step_s - from_s / step_s + 1;
 }
@@ -30,16 +30,16 @@ struct window window_fit(const struct history *h, uint64_t from_s, uint64_t to_s
                          uint32_t steps_max, uint64_t now_s)
 {
     const struct layout_shape *shape = &h->file.shape;
-    unsigned ring = ring_for(shape, from_s, now_s);
-    uint64_t own_s = shape->rings[ring].step_s;
+    unsigned ring = choose_ring(shape, from_s, now_s);
+    uint64_t ring_step_s = shape->rings[ring].step_s;
     uint64_t span_s = to_s > from_s ? to_s - from_s : 1;
-    uint64_t step = rounded_up(step_s ? step_s : 1, own_s);
+    uint64_t step = rounded_up(step_s ? step_s : 1, ring_step_s);
 
-    if (steps_in(from_s, span_s, step) > steps_max) /* both ends may fall inside a step */
-        step = rounded_up(span_s / (steps_max - 1) + 1, own_s);
+    if (count_steps(from_s, span_s, step) > steps_max) /* both ends may fall inside a step */
+        step = rounded_up(span_s / (steps_max - 1) + 1, ring_step_s);
     if (step > UINT32_MAX)
-        step = UINT32_MAX / own_s * own_s;
-    uint64_t steps = steps_in(from_s, span_s, step);
+        step = UINT32_MAX / ring_step_s * ring_step_s;
+    uint64_t steps = count_steps(from_s, span_s, step);
 
     return (struct window){
         .from_s = from_s / step * step,

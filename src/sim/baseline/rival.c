@@ -10,7 +10,7 @@
 struct host {
     struct swim *swim; /* NULL after the host was killed */
     bool paused;
-    kith_time until_us;
+    kith_time paused_until_us;
     char uri[64];
 };
 
@@ -23,9 +23,9 @@ struct rival {
     struct measure *measure;
     struct host *hosts;
     struct swim_out out;
-    uint64_t pauses; /* incremented to cancel the random pauses */
+    uint64_t pause_generation; /* incremented to cancel the random pauses */
     uint64_t steps;
-    char *unknown; /* name of the first unsupported fault */
+    char *unsupported; /* name of the first unsupported fault */
 };
 
 static void schedule_at(struct rival *r, enum sim_kind kind, uint32_t host, kith_time at_us,
@@ -42,7 +42,7 @@ static void set_up_run(struct rival *r, const struct world_options *o)
     rng_seed(&r->rng, o->seed);
     r->net = net_new(o->peers, o->map, &r->rng, &r->queue, &r->counts);
     r->measure = measure_new(o->peers, r->net, o->scenario->measure_us);
-    net_measure(r->net, r->measure);
+    net_set_measure(r->net, r->measure);
     r->hosts = mem_alloc(o->peers * sizeof(*r->hosts));
     for (uint32_t i = 0; i < o->peers; i++) {
         struct host *h = &r->hosts[i];
@@ -52,14 +52,14 @@ static void set_up_run(struct rival *r, const struct world_options *o)
         net_set_address(r->net, i, bytes_str(name));
         net_host(r->net, i)->power = net_host(r->net, i)->listens = true;
         h->swim = swim_new(i, o->peers, o->rival == WORLD_LIFEGUARD, &r->rng);
-        measure_host(r->measure, i, &node);
+        measure_set_node(r->measure, i, &node);
         measure_set_running(r->measure, i, true, 0);
         schedule_at(r, SIM_WAKE, i, swim_deadline(h->swim), 0);
     }
     for (uint32_t i = 0; i < o->peers; i++) {
         for (uint32_t k = 0; k < o->peers; k++) {
             if (i != k)
-                measure_member_state(r->measure, i, k, true, 0, 0);
+                measure_on_member_state(r->measure, i, k, true, 0, 0);
         }
     }
     for (uint32_t i = 0; i < o->scenario->faults_n; i++)
@@ -97,7 +97,7 @@ static void send_datagram(struct rival *r, uint32_t from, uint32_t to, struct by
                           kith_time now_us)
 {
     kith_time delay_us = net_one_way_us(r->net, from, to);
-    measure_sent(r->measure, from, to, frame, now_us);
+    measure_on_send(r->measure, from, to, frame, now_us);
     if (!is_delivered(r, from, to))
         return;
     delay_us += (kith_time)rng_below(&r->rng, (uint64_t)delay_us / 4 + 20);
@@ -112,15 +112,15 @@ static void apply_output(struct rival *r, uint32_t host, kith_time now_us)
     struct swim_out *out = &r->out;
     r->steps++;
     for (size_t i = 0; i < out->views_n; i++)
-        measure_member_state(r->measure, host, out->views[i].member, out->views[i].alive,
-                             out->views[i].incarnation, now_us);
+        measure_on_member_state(r->measure, host, out->views[i].member, out->views[i].alive,
+                                out->views[i].incarnation, now_us);
     for (size_t i = 0; i < out->messages_n; i++) {
-        const struct swim_message *l = &out->messages[i];
-        struct bytes frame = bytes_of(&l->frame, swim_frame_size(&l->frame));
+        const struct swim_message *msg = &out->messages[i];
+        struct bytes frame = bytes_of(&msg->frame, swim_frame_size(&msg->frame));
         if (r->options->datagrams)
-            send_datagram(r, host, l->to, frame, now_us);
+            send_datagram(r, host, msg->to, frame, now_us);
         else
-            net_send(r->net, host, bytes_str(r->hosts[l->to].uri), frame, now_us);
+            net_send(r->net, host, bytes_str(r->hosts[msg->to].uri), frame, now_us);
     }
     out->views_n = out->messages_n = 0;
 }
@@ -140,7 +140,7 @@ static void dispatch_network(struct rival *r, const struct sim_item *item)
     struct net_arrival arrival;
     if (r->options->datagrams)
         receive_frame(r, item->host, item->data, item->at_us);
-    else if (net_item(r->net, item, &arrival))
+    else if (net_on_item(r->net, item, &arrival))
         receive_frame(r, arrival.host, item->data, item->at_us);
 }
 
@@ -149,7 +149,7 @@ static void wake_host(struct rival *r, const struct sim_item *item)
     struct swim *swim = r->hosts[item->host].swim;
     if (!swim)
         return;
-    swim_time(swim, item->at_us, &r->out);
+    swim_on_timer(swim, item->at_us, &r->out);
     apply_output(r, item->host, item->at_us);
     kith_time next_us = swim_deadline(swim);
     schedule_at(r, SIM_WAKE, item->host, next_us > item->at_us ? next_us : item->at_us + 1, 0);
@@ -179,15 +179,15 @@ static void set_paused(struct rival *r, uint32_t host, bool on, kith_time now_us
         measure_set_paused(r->measure, host, on, now_us);
     r->counts.n[FAULT_PAUSE] += on;
     h->paused = on;
-    h->until_us = until_us;
+    h->paused_until_us = until_us;
     net_host(r->net, host)->paused = on;
 }
 
-/* The counterpart of script_pause(). */
+/* The counterpart of script_on_pause(). */
 static void pause_again(struct rival *r, const struct sim_item *item)
 {
     const struct scenario_fault *f = &r->options->scenario->faults[item->a];
-    if (item->b != r->pauses)
+    if (item->b != r->pause_generation)
         return;
     kith_time resume_us = item->at_us + rng_between(&r->rng, f->min_us, f->max_us);
     if (r->hosts[item->host].swim) {
@@ -203,7 +203,7 @@ static void apply_host_fault(struct rival *r, const struct scenario_fault *f, ui
                              kith_time now_us)
 {
     struct net_host *h = net_host(r->net, host);
-    struct sim_item first = {.kind = SIM_PAUSE, .host = host, .b = r->pauses};
+    struct sim_item first = {.kind = SIM_PAUSE, .host = host, .b = r->pause_generation};
     switch (f->kind) {
     case SCENARIO_KILL:
     case SCENARIO_POWER:
@@ -227,15 +227,15 @@ static void apply_host_fault(struct rival *r, const struct scenario_fault *f, ui
         sim_queue_add(&r->queue, &first);
         break;
     default:
-        if (!r->unknown)
-            r->unknown = mem_str(scenario_kind_name(f->kind));
+        if (!r->unsupported)
+            r->unsupported = mem_str(scenario_kind_name(f->kind));
         break;
     }
 }
 
 static void start_partition(struct rival *r, const bool *who, const bool *to, kith_time now_us)
 {
-    measure_partition(r->measure, now_us);
+    measure_on_partition(r->measure, now_us);
     for (uint32_t i = 0; i < r->options->peers; i++) {
         for (uint32_t k = 0; k < r->options->peers; k++) {
             if (i == k || !who[i] || !to[k])
@@ -249,14 +249,14 @@ static void start_partition(struct rival *r, const bool *who, const bool *to, ki
 static void run_fault(struct rival *r, const struct scenario_fault *f, kith_time now_us)
 {
     if (f->kind == SCENARIO_HEAL) {
-        measure_heal(r->measure);
+        measure_on_heal(r->measure);
         net_heal(r->net, now_us);
-        r->pauses++;
-        measure_mark(r->measure, "heal", now_us);
+        r->pause_generation++;
+        measure_start_view_timer(r->measure, "heal", now_us);
         return;
     }
-    bool *who = script_pick(&r->rng, r->options->peers, &f->who);
-    bool *to = script_pick(&r->rng, r->options->peers, &f->to);
+    bool *who = script_pick_hosts(&r->rng, r->options->peers, &f->who);
+    bool *to = script_pick_hosts(&r->rng, r->options->peers, &f->to);
     if (f->kind == SCENARIO_PARTITION)
         start_partition(r, who, to, now_us);
     for (uint32_t i = 0; f->kind != SCENARIO_PARTITION && i < r->options->peers; i++) {
@@ -265,7 +265,7 @@ static void run_fault(struct rival *r, const struct scenario_fault *f, kith_time
     }
     mem_free(who);
     mem_free(to);
-    net_changed(r->net, now_us);
+    net_on_change(r->net, now_us);
 }
 
 /* ---- the run ---- */
@@ -275,10 +275,10 @@ static bool defer_if_paused(struct rival *r, const struct sim_item *item)
 {
     const struct host *h = &r->hosts[item->host];
     if ((item->kind != SIM_WAKE && item->kind != SIM_DELIVER) || !h->paused ||
-        h->until_us <= item->at_us)
+        h->paused_until_us <= item->at_us)
         return false;
     struct sim_item again = *item;
-    again.at_us = h->until_us;
+    again.at_us = h->paused_until_us;
     sim_queue_add(&r->queue, &again);
     return true;
 }
@@ -325,8 +325,8 @@ void rival_run(const struct world_options *options, struct world_result *ret)
         .converged = true, .converge_skipped = true, .virtual_us = item.at_us};
     ret->steps = r.steps;
     ret->faults = r.counts;
-    if (r.unknown)
-        ret->violations[ret->violations_n++] = r.unknown;
+    if (r.unsupported)
+        ret->violations[ret->violations_n++] = r.unsupported;
     measure_finish(r.measure, item.at_us, &ret->measured);
     tear_down_run(&r);
 }

@@ -10,7 +10,7 @@ struct member_view {
     uint32_t incarnation;
     kith_time since_us; /* start of the suspicion */
     uint32_t confirmed; /* confirmations after the first suspicion */
-    uint32_t by[SWIM_CONFIRM + 1];
+    uint32_t suspecters[SWIM_CONFIRM + 1];
 };
 
 struct queued_update {
@@ -20,7 +20,7 @@ struct queued_update {
 
 /* An indirect ping on behalf of `origin`. */
 struct relay {
-    uint32_t number, origin, origin_number;
+    uint32_t seq, origin, origin_seq;
     kith_time until_us; /* 0 if the entry is free */
 };
 
@@ -33,12 +33,12 @@ struct swim {
     uint32_t next;
     struct queued_update *queue;
     size_t queue_n, queue_cap;
-    uint32_t number;                /* sequence number of the last ping */
-    uint32_t target, target_number; /* this period's probe; `target` may be NO_MEMBER */
+    uint32_t seq;                /* sequence number of the last ping */
+    uint32_t target, target_seq; /* this period's probe; `target` may be NO_MEMBER */
     bool acked;
     uint32_t ping_reqs, nacks; /* ping-reqs sent, and nacks received */
     uint32_t health;           /* Lifeguard's local health multiplier; 0 is healthy */
-    kith_time period_us, timeout_us, gossip_us;
+    kith_time next_period_us, ack_deadline_us, next_gossip_us;
     struct relay relays[RELAYS];
 };
 
@@ -77,9 +77,9 @@ struct swim *swim_new(uint32_t self, uint32_t members, bool lifeguard, struct rn
     for (uint32_t i = 0; i < members; i++)
         s->order[i] = i;
     shuffle_order(s);
-    s->period_us = (kith_time)rng_below(rng, (uint64_t)SWIM_PERIOD);
-    s->gossip_us = (kith_time)rng_below(rng, (uint64_t)SWIM_GOSSIP);
-    s->timeout_us = KITH_NEVER;
+    s->next_period_us = (kith_time)rng_below(rng, (uint64_t)SWIM_PERIOD);
+    s->next_gossip_us = (kith_time)rng_below(rng, (uint64_t)SWIM_GOSSIP);
+    s->ack_deadline_us = KITH_NEVER;
     return s;
 }
 
@@ -94,16 +94,16 @@ void swim_free(struct swim *s)
 /* Returns 1,000 times log10(n), for n > 0. Computes log2 bit by bit, by squaring. */
 static uint64_t log10_milli(uint64_t n)
 {
-    uint64_t whole = 0, part = 0;
-    while (n >> (whole + 1))
-        whole++;
-    uint64_t x = (n << 30) >> whole; /* 1 to 2, in units of 2^-30 */
+    uint64_t integer = 0, fraction = 0;
+    while (n >> (integer + 1))
+        integer++;
+    uint64_t x = (n << 30) >> integer; /* 1 to 2, in units of 2^-30 */
     for (int bit = 0; bit < 16; bit++) {
         x = x * x >> 30;
-        part = part << 1 | (x >> 31);
+        fraction = fraction << 1 | (x >> 31);
         x >>= x >> 31;
     }
-    return (((whole << 16) + part) * 30103) / 100 >> 16;
+    return (((integer << 16) + fraction) * 30103) / 100 >> 16;
 }
 
 static kith_time scale_by_health(const struct swim *s, kith_time time_us)
@@ -122,16 +122,16 @@ static void adjust_health(struct swim *s, int by)
 }
 
 /* Returns the suspicion timeout, which shrinks logarithmically with confirmations (Lifeguard, section 3). */
-static kith_time suspicion_timeout(const struct swim *s, const struct member_view *o)
+static kith_time suspicion_timeout(const struct swim *s, const struct member_view *view)
 {
     static const kith_time done_milli[SWIM_CONFIRM + 1] = {0, 631, 1000}; /* log(c + 1) / log 3 */
     uint64_t log = log10_milli(s->members);
-    kith_time least =
+    kith_time min_us =
         SWIM_PERIOD * SWIM_SUSPICION_MULT / 1000 * (kith_time)(log > 1000 ? log : 1000);
     if (!s->lifeguard)
-        return least;
-    kith_time more = (SWIM_SUSPICION_MAX_MULT - 1) * least;
-    return least + more - more / 1000 * done_milli[o->confirmed];
+        return min_us;
+    kith_time extra_us = (SWIM_SUSPICION_MAX_MULT - 1) * min_us;
+    return min_us + extra_us - extra_us / 1000 * done_milli[view->confirmed];
 }
 
 /* ---- dissemination ---- */
@@ -175,63 +175,65 @@ static void refute_suspicion(struct swim *s, uint32_t incarnation)
     queue_update(s, &u);
 }
 
-static void confirm_suspicion(struct swim *s, struct member_view *o, const struct swim_update *u)
+static void confirm_suspicion(struct swim *s, struct member_view *view, const struct swim_update *u)
 {
-    for (uint32_t i = 0; i <= o->confirmed; i++) {
-        if (o->by[i] == u->by)
+    for (uint32_t i = 0; i <= view->confirmed; i++) {
+        if (view->suspecters[i] == u->by)
             return;
     }
-    if (!s->lifeguard || o->confirmed == SWIM_CONFIRM)
+    if (!s->lifeguard || view->confirmed == SWIM_CONFIRM)
         return;
-    o->by[++o->confirmed] = u->by;
+    view->suspecters[++view->confirmed] = u->by;
     queue_update(s, u);
 }
 
-static void apply_suspect(struct swim *s, struct member_view *o, const struct swim_update *u,
+static void apply_suspect(struct swim *s, struct member_view *view, const struct swim_update *u,
                           kith_time now_us)
 {
-    if (u->incarnation < o->incarnation || o->state == SWIM_DEAD)
+    if (u->incarnation < view->incarnation || view->state == SWIM_DEAD)
         return;
-    if (o->state == SWIM_SUSPECT && u->incarnation == o->incarnation) {
-        confirm_suspicion(s, o, u);
+    if (view->state == SWIM_SUSPECT && u->incarnation == view->incarnation) {
+        confirm_suspicion(s, view, u);
         return;
     }
-    *o = (struct member_view){
-        .state = SWIM_SUSPECT, .incarnation = u->incarnation, .since_us = now_us, .by = {u->by}};
+    *view = (struct member_view){.state = SWIM_SUSPECT,
+                                 .incarnation = u->incarnation,
+                                 .since_us = now_us,
+                                 .suspecters = {u->by}};
     queue_update(s, u);
 }
 
 static void apply_update(struct swim *s, const struct swim_update *u, kith_time now_us,
                          struct swim_out *ret)
 {
-    struct member_view *o = &s->others[u->member];
+    struct member_view *view = &s->others[u->member];
     if (u->member == s->self) {
         if (u->state != SWIM_ALIVE)
             refute_suspicion(s, u->incarnation);
         return;
     }
     if (u->state == SWIM_SUSPECT) {
-        apply_suspect(s, o, u, now_us);
+        apply_suspect(s, view, u, now_us);
         return;
     }
     bool dies = u->state == SWIM_DEAD;
-    if (dies ? u->incarnation < o->incarnation || o->state == SWIM_DEAD
-             : u->incarnation <= o->incarnation)
+    if (dies ? u->incarnation < view->incarnation || view->state == SWIM_DEAD
+             : u->incarnation <= view->incarnation)
         return;
-    if (dies || o->state == SWIM_DEAD)
+    if (dies || view->state == SWIM_DEAD)
         emit_view_change(ret, u->member, u->incarnation, !dies);
-    *o = (struct member_view){.state = (enum swim_state)u->state, .incarnation = u->incarnation};
+    *view = (struct member_view){.state = (enum swim_state)u->state, .incarnation = u->incarnation};
     queue_update(s, u);
 }
 
 static void expire_suspicions(struct swim *s, kith_time now_us, struct swim_out *ret)
 {
     for (uint32_t i = 0; i < s->members; i++) {
-        const struct member_view *o = &s->others[i];
-        if (o->state != SWIM_SUSPECT || now_us - o->since_us < suspicion_timeout(s, o))
+        const struct member_view *view = &s->others[i];
+        if (view->state != SWIM_SUSPECT || now_us - view->since_us < suspicion_timeout(s, view))
             continue;
         struct swim_update dead = {
-            .member = i, .incarnation = o->incarnation, .by = s->self, .state = SWIM_DEAD};
+            .member = i, .incarnation = view->incarnation, .by = s->self, .state = SWIM_DEAD};
         apply_update(s, &dead, now_us, ret);
     }
 }
@@ -271,13 +273,15 @@ static void send_frame(struct swim *s, struct swim_out *ret, uint32_t to, struct
     ret->messages[ret->messages_n++] = (struct swim_message){.to = to, .frame = f};
 }
 
-static void send_ping(struct swim *s, struct swim_out *ret, uint32_t to, uint32_t number)
+static void send_ping(struct swim *s, struct swim_out *ret, uint32_t to, uint32_t seq)
 {
-    const struct member_view *o = &s->others[to];
-    struct swim_frame f = {.kind = SWIM_PING, .number = number};
-    if (s->lifeguard && o->state == SWIM_SUSPECT)
-        f.updates[f.updates_n++] = (struct swim_update){
-            .member = to, .incarnation = o->incarnation, .by = o->by[0], .state = SWIM_SUSPECT};
+    const struct member_view *view = &s->others[to];
+    struct swim_frame f = {.kind = SWIM_PING, .seq = seq};
+    if (s->lifeguard && view->state == SWIM_SUSPECT)
+        f.updates[f.updates_n++] = (struct swim_update){.member = to,
+                                                        .incarnation = view->incarnation,
+                                                        .by = view->suspecters[0],
+                                                        .state = SWIM_SUSPECT};
     send_frame(s, ret, to, f);
 }
 
@@ -299,23 +303,22 @@ static void handle_ping_req(struct swim *s, const struct swim_frame *f, kith_tim
         struct relay *r = &s->relays[i];
         if (r->until_us != 0)
             continue;
-        *r = (struct relay){.number = ++s->number, .origin = f->from, .origin_number = f->number};
+        *r = (struct relay){.seq = ++s->seq, .origin = f->from, .origin_seq = f->seq};
         r->until_us = now_us + SWIM_TIMEOUT / 5 * 4;
-        send_ping(s, ret, f->target, r->number);
+        send_ping(s, ret, f->target, r->seq);
         return;
     }
 }
 
 static void handle_ack(struct swim *s, const struct swim_frame *f, struct swim_out *ret)
 {
-    if (s->target != NO_MEMBER && f->number == s->target_number)
+    if (s->target != NO_MEMBER && f->seq == s->target_seq)
         s->acked = true;
     for (int i = 0; i < RELAYS; i++) {
         struct relay *r = &s->relays[i];
-        if (r->until_us == 0 || r->number != f->number)
+        if (r->until_us == 0 || r->seq != f->seq)
             continue;
-        send_frame(s, ret, r->origin,
-                   (struct swim_frame){.kind = SWIM_ACK, .number = r->origin_number});
+        send_frame(s, ret, r->origin, (struct swim_frame){.kind = SWIM_ACK, .seq = r->origin_seq});
         r->until_us = 0;
     }
 }
@@ -327,7 +330,7 @@ void swim_receive(struct swim *s, const struct swim_frame *f, kith_time now_us,
         apply_update(s, &f->updates[i], now_us, ret);
     switch ((enum swim_kind)f->kind) {
     case SWIM_PING:
-        send_frame(s, ret, f->from, (struct swim_frame){.kind = SWIM_ACK, .number = f->number});
+        send_frame(s, ret, f->from, (struct swim_frame){.kind = SWIM_ACK, .seq = f->seq});
         break;
     case SWIM_PING_REQ:
         handle_ping_req(s, f, now_us, ret);
@@ -336,7 +339,7 @@ void swim_receive(struct swim *s, const struct swim_frame *f, kith_time now_us,
         handle_ack(s, f, ret);
         break;
     case SWIM_NACK:
-        s->nacks += s->target != NO_MEMBER && f->number == s->target_number;
+        s->nacks += s->target != NO_MEMBER && f->seq == s->target_seq;
         break;
     case SWIM_UPDATES_ONLY:
         break;
@@ -372,34 +375,34 @@ static void begin_period(struct swim *s, kith_time now_us, struct swim_out *ret)
         if (m != s->self && s->others[m].state != SWIM_DEAD)
             s->target = m;
     }
-    s->period_us = now_us + scale_by_health(s, SWIM_PERIOD);
-    s->timeout_us = KITH_NEVER;
+    s->next_period_us = now_us + scale_by_health(s, SWIM_PERIOD);
+    s->ack_deadline_us = KITH_NEVER;
     if (s->target == NO_MEMBER)
         return;
     s->acked = false;
     s->ping_reqs = s->nacks = 0;
-    s->timeout_us = now_us + scale_by_health(s, SWIM_TIMEOUT);
-    s->target_number = ++s->number;
-    send_ping(s, ret, s->target, s->target_number);
+    s->ack_deadline_us = now_us + scale_by_health(s, SWIM_TIMEOUT);
+    s->target_seq = ++s->seq;
+    send_ping(s, ret, s->target, s->target_seq);
 }
 
 static void send_ping_reqs(struct swim *s, struct swim_out *ret)
 {
-    s->timeout_us = KITH_NEVER;
+    s->ack_deadline_us = KITH_NEVER;
     for (int i = 0; i < SWIM_INDIRECT && !s->acked; i++) {
         uint32_t m = pick_member(s, s->target);
         if (m == NO_MEMBER)
             return;
         s->ping_reqs++;
-        send_frame(s, ret, m,
-                   (struct swim_frame){
-                       .kind = SWIM_PING_REQ, .target = s->target, .number = s->target_number});
+        send_frame(
+            s, ret, m,
+            (struct swim_frame){.kind = SWIM_PING_REQ, .target = s->target, .seq = s->target_seq});
     }
 }
 
 static void gossip_tick(struct swim *s, kith_time now_us, struct swim_out *ret)
 {
-    s->gossip_us = now_us + SWIM_GOSSIP;
+    s->next_gossip_us = now_us + SWIM_GOSSIP;
     expire_suspicions(s, now_us, ret);
     for (int i = 0; i < RELAYS; i++) {
         struct relay *r = &s->relays[i];
@@ -407,7 +410,7 @@ static void gossip_tick(struct swim *s, kith_time now_us, struct swim_out *ret)
             continue;
         if (s->lifeguard)
             send_frame(s, ret, r->origin,
-                       (struct swim_frame){.kind = SWIM_NACK, .number = r->origin_number});
+                       (struct swim_frame){.kind = SWIM_NACK, .seq = r->origin_seq});
         r->until_us = 0;
     }
     for (int i = 0; i < SWIM_GOSSIP_FANOUT && s->queue_n > 0; i++) {
@@ -417,19 +420,19 @@ static void gossip_tick(struct swim *s, kith_time now_us, struct swim_out *ret)
     }
 }
 
-void swim_time(struct swim *s, kith_time now_us, struct swim_out *ret)
+void swim_on_timer(struct swim *s, kith_time now_us, struct swim_out *ret)
 {
-    if (now_us >= s->period_us) {
+    if (now_us >= s->next_period_us) {
         end_period(s, now_us, ret);
         begin_period(s, now_us, ret);
     }
-    if (now_us >= s->timeout_us)
+    if (now_us >= s->ack_deadline_us)
         send_ping_reqs(s, ret);
-    if (now_us >= s->gossip_us)
+    if (now_us >= s->next_gossip_us)
         gossip_tick(s, now_us, ret);
 }
 
 kith_time swim_deadline(const struct swim *s)
 {
-    return kith_time_min(kith_time_min(s->period_us, s->timeout_us), s->gossip_us);
+    return kith_time_min(kith_time_min(s->next_period_us, s->ack_deadline_us), s->next_gossip_us);
 }

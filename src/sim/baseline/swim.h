@@ -51,7 +51,7 @@ struct swim_update {
 struct swim_frame {
     uint32_t kind, from;
     uint32_t target; /* target of a SWIM_PING_REQ */
-    uint32_t number;
+    uint32_t seq;
     uint32_t updates_n;
     struct swim_update updates[SWIM_UPDATES];
 };
@@ -82,7 +82,7 @@ void swim_free(struct swim *s);
 
 void swim_receive(struct swim *s, const struct swim_frame *f, kith_time now_us,
                   struct swim_out *ret);
-void swim_time(struct swim *s, kith_time now_us, struct swim_out *ret);
+void swim_on_timer(struct swim *s, kith_time now_us, struct swim_out *ret);
 kith_time swim_deadline(const struct swim *s);
 
 #endif

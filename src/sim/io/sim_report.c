@@ -18,7 +18,7 @@ static void print_command(const struct sim_report *r, FILE *out)
             (unsigned long long)r->options->seed, (long long)(r->options->until_us / KITH_SEC));
     if (r->scenario)
         fprintf(out, " --scenario %s", r->scenario);
-    if (r->options->calm)
+    if (r->options->no_faults)
         fputs(" --calm", out);
     if (r->options->faults == PLAN_CRASHES)
         fputs(" --crashes", out);
@@ -93,7 +93,7 @@ static void print_string(const char *s)
 {
     struct arena mem = {0};
     struct buf quoted = {0};
-    json_quote(&quoted, wire_text_make(&mem, bytes_str(s), 3 * strlen(s)), JSON_STYLE_MINIMAL);
+    json_quote(&quoted, wire_text_sanitize(&mem, bytes_str(s), 3 * strlen(s)), JSON_STYLE_MINIMAL);
     fputs(buf_cstr(&quoted), stdout);
     buf_deinit(&quoted);
     arena_deinit(&mem);

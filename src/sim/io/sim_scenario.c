@@ -65,7 +65,7 @@ void sim_scenario_deinit(struct sim_scenario *s)
     arena_deinit(&s->mem);
 }
 
-void sim_scenario_use(const struct sim_scenario *s, struct world_options *options)
+void sim_scenario_apply(const struct sim_scenario *s, struct world_options *options)
 {
     if (!s->loaded)
         return;

@@ -17,6 +17,6 @@ int sim_scenario_load(struct sim_scenario *s, const char *path);
 void sim_scenario_deinit(struct sim_scenario *s);
 
 /* Applies the scenario to the options, keeping peers, duration and seed if they are set. They borrow from `s`. */
-void sim_scenario_use(const struct sim_scenario *s, struct world_options *options);
+void sim_scenario_apply(const struct sim_scenario *s, struct world_options *options);
 
 #endif

@@ -61,7 +61,7 @@ int image_accept_write_layout(struct fetch *f)
     buf_deinit(&text);
     if (!complete) {
         fetch_report("a layer of %s was damaged or removed on the host: try again", f->label);
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     }
     if (rundir_write(blobs, config, f->push->config, /* sync= */ false) != 0 ||
         rundir_write(blobs, digest, manifest, /* sync= */ false) != 0)
@@ -71,14 +71,14 @@ int image_accept_write_layout(struct fetch *f)
 
 /* ---- the layers ---- */
 
-static int import_uploads(struct push_state *a)
+static int import_uploads(struct push_state *p)
 {
-    struct fetch *f = a->fetch;
+    struct fetch *f = p->fetch;
 
-    for (uint32_t i = 0; i < a->order.request.layers_n; i++) {
-        const struct uploaded_layer *sent = &a->order.request.layers[i];
+    for (uint32_t i = 0; i < p->order.request.layers_n; i++) {
+        const struct uploaded_layer *sent = &p->order.request.layers[i];
 
-        if (!blob_digest_ok(sent->blob) || !blob_digest_ok(sent->diff_id)) {
+        if (!blob_digest_is_valid(sent->blob) || !blob_digest_is_valid(sent->diff_id)) {
             fetch_report("an uploaded layer has no SHA-256 digest");
             return FETCH_INVALID;
         }
@@ -87,7 +87,7 @@ static int import_uploads(struct push_state *a)
                                                                arena_str(&f->mem, sent->diff_id)});
 
         if (rc == IMAGE_BLOBS_DAMAGED)
-            a->result.damaged = true;
+            p->result.damaged = true;
         else if (rc != 0)
             return fetch_fail(f, "store");
     }
@@ -96,19 +96,19 @@ static int import_uploads(struct push_state *a)
 
 /* If the store already has the image, checks its blobs, so that corrupt ones are uploaded again. A client repeats a
  * push if other hosts could not copy the image, and only then is it worth reading all blobs. */
-static void verify_if_present(struct push_state *a)
+static void verify_if_present(struct push_state *p)
 {
-    struct fetch *f = a->fetch;
+    struct fetch *f = p->fetch;
     struct image present;
 
-    if (a->order.request.layers_n || !images_find(&present, f->store, f->reference, &f->mem))
+    if (p->order.request.layers_n || !images_find(&present, f->store, f->reference, &f->mem))
         return;
-    for (uint32_t i = 0; i < a->image.layers_n; i++) {
+    for (uint32_t i = 0; i < p->image.layers_n; i++) {
         uint64_t bytes;
-        const char *blob = image_blobs_find(f, a->image.diff_ids[i], &bytes);
+        const char *blob = image_blobs_find(f, p->image.diff_ids[i], &bytes);
 
         if (blob && image_blobs_reopen_corrupt(f, blob))
-            a->result.damaged = true;
+            p->result.damaged = true;
     }
     close(present.lock_fd);
 }
@@ -122,46 +122,46 @@ static bool is_repeated(const struct image_description *image, uint32_t position
     return false;
 }
 
-static void list_missing(struct push_state *a)
+static void list_missing(struct push_state *p)
 {
-    uint32_t *missing = arena_array(&a->fetch->mem, a->image.layers_n + 1, sizeof(*missing));
+    uint32_t *missing = arena_array(&p->fetch->mem, p->image.layers_n + 1, sizeof(*missing));
     uint64_t bytes;
 
-    a->result.missing = missing;
-    a->result.missing_n = 0;
-    for (uint32_t i = 0; i < a->image.layers_n; i++) {
-        if (!image_blobs_find(a->fetch, a->image.diff_ids[i], &bytes) && !is_repeated(&a->image, i))
-            missing[a->result.missing_n++] = i;
+    p->result.missing = missing;
+    p->result.missing_n = 0;
+    for (uint32_t i = 0; i < p->image.layers_n; i++) {
+        if (!image_blobs_find(p->fetch, p->image.diff_ids[i], &bytes) && !is_repeated(&p->image, i))
+            missing[p->result.missing_n++] = i;
     }
 }
 
 /* Fetches the image's previous version from other hosts, for the layers that both versions share. Hosts are usually
  * closer to each other than to the client. If this fails, the client uploads more layers. */
-static void copy_previous(struct push_state *a)
+static void copy_previous(struct push_state *p)
 {
-    const struct fetch *f = a->fetch;
+    const struct fetch *f = p->fetch;
     struct fetch previous = {.store = f->store,
-                             .reference = a->order.previous,
+                             .reference = p->order.previous,
                              .label = "the previous image",
                              .purpose = f->purpose,
                              .max_bytes = f->max_bytes};
 
-    (void)a->fetch_fn(&previous);
+    (void)p->fetch_fn(&previous);
     arena_deinit(&previous.mem);
-    list_missing(a);
+    list_missing(p);
 }
 
 /* ---- the image ---- */
 
-static int read_order(struct push_state *a, int file)
+static int read_order(struct push_state *p, int file)
 {
-    struct fetch *f = a->fetch;
+    struct fetch *f = p->fetch;
     struct buf input = {0}, why = {0};
     struct wire_error err;
     bool ok =
         lseek(file, 0, SEEK_SET) == 0 && image_link_read_all(file, &input) &&
-        push_order_decode(&a->order, arena_bytes(&f->mem, buf_bytes(&input)), &f->mem, &err) == 0 &&
-        image_description_read(&a->image, a->order.request.config, &f->mem, &why);
+        push_order_decode(&p->order, arena_bytes(&f->mem, buf_bytes(&input)), &f->mem, &err) == 0 &&
+        image_description_read(&p->image, p->order.request.config, &f->mem, &why);
 
     if (!ok)
         fetch_report("%s", why.len ? buf_cstr(&why) : "the request is invalid");
@@ -170,46 +170,46 @@ static int read_order(struct push_state *a, int file)
     return ok ? FETCH_DONE : FETCH_INVALID;
 }
 
-static int check_host(const struct push_state *a)
+static int check_host(const struct push_state *p)
 {
     if (geteuid() != 0)
         fetch_report(
             "this host cannot store images, because its kithd does not run as root: use another host with -a");
-    else if (!architecture_runs_here(a->image.architecture))
+    else if (!architecture_runs_here(p->image.architecture))
         fetch_report(
             "the image is built for %s, which is not this host's CPU architecture: build it for the host's, or "
             "use a host with %s with -a",
-            a->image.architecture, a->image.architecture);
+            p->image.architecture, p->image.architecture);
     else
         return FETCH_DONE;
-    return FETCH_HOST;
+    return FETCH_HOST_ERROR;
 }
 
-static int store_image(struct push_state *a)
+static int store_image(struct push_state *p)
 {
-    struct fetch *f = a->fetch;
+    struct fetch *f = p->fetch;
 
-    f->push = &a->image;
-    int rc = a->fetch_fn(f);
+    f->push = &p->image;
+    int rc = p->fetch_fn(f);
 
-    for (uint32_t i = 0; i < a->order.request.layers_n; i++)
-        image_blobs_drop_upload(f, arena_str(&f->mem, a->order.request.layers[i].blob));
+    for (uint32_t i = 0; i < p->order.request.layers_n; i++)
+        image_blobs_drop_upload(f, arena_str(&f->mem, p->order.request.layers[i].blob));
     if (rc != FETCH_DONE)
         image_blobs_sweep(f->store, INT32_MAX);
-    a->image.facts.reference = a->image.facts.pushed = a->order.request.reference;
-    a->result.facts = &a->image.facts;
+    p->image.facts.reference = p->image.facts.pushed = p->order.request.reference;
+    p->result.facts = &p->image.facts;
     f->push = NULL;
     return rc;
 }
 
-static int write_result(const struct push_state *a, int file)
+static int write_result(const struct push_state *p, int file)
 {
     struct buf out = {0};
 
-    push_result_encode(&out, &a->result);
+    push_result_encode(&out, &p->result);
     bool ok = ftruncate(file, 0) == 0 && lseek(file, 0, SEEK_SET) == 0 &&
               image_link_write(file, buf_bytes(&out));
-    int rc = ok ? FETCH_DONE : fetch_fail(a->fetch, "report on");
+    int rc = ok ? FETCH_DONE : fetch_fail(p->fetch, "report on");
 
     buf_deinit(&out);
     return rc;
@@ -217,25 +217,25 @@ static int write_result(const struct push_state *a, int file)
 
 int image_accept(struct fetch *f, int file, int (*fetch)(struct fetch *f))
 {
-    struct push_state a = {.fetch = f, .fetch_fn = fetch, .result.max_bytes = f->max_bytes};
-    int rc = read_order(&a, file);
+    struct push_state p = {.fetch = f, .fetch_fn = fetch, .result.max_bytes = f->max_bytes};
+    int rc = read_order(&p, file);
 
     if (rc != FETCH_DONE)
         return rc;
     f->label = "the image";
     f->reference = bytes_str(arena_printf(&f->mem, BYTES_FMT "@" BYTES_FMT,
-                                          BYTES_ARG(a.order.request.reference),
-                                          BYTES_ARG(a.image.facts.digest)));
-    rc = check_host(&a);
+                                          BYTES_ARG(p.order.request.reference),
+                                          BYTES_ARG(p.image.facts.digest)));
+    rc = check_host(&p);
     if (rc == FETCH_DONE)
-        rc = import_uploads(&a);
+        rc = import_uploads(&p);
     if (rc != FETCH_DONE)
         return rc;
-    verify_if_present(&a);
-    list_missing(&a);
-    if (a.result.missing_n && a.order.previous.len && !a.order.request.layers_n)
-        copy_previous(&a);
-    if (!a.result.missing_n)
-        rc = store_image(&a);
-    return rc == FETCH_DONE ? write_result(&a, file) : rc;
+    verify_if_present(&p);
+    list_missing(&p);
+    if (p.result.missing_n && p.order.previous.len && !p.order.request.layers_n)
+        copy_previous(&p);
+    if (!p.result.missing_n)
+        rc = store_image(&p);
+    return rc == FETCH_DONE ? write_result(&p, file) : rc;
 }

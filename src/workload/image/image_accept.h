@@ -12,10 +12,10 @@
 
 /* Reads the request, a push_order, from `file`, and overwrites it with a push_result. The caller sets f->store,
  * f->max_bytes and f->purpose. `fetch` adds f->reference to the store. Returns FETCH_DONE, FETCH_INVALID or
- * FETCH_HOST. */
+ * FETCH_HOST_ERROR. */
 int image_accept(struct fetch *f, int file, int (*fetch)(struct fetch *f));
 
-/* Fills f->layout with f->push, after image_blobs_offer(). Returns as fetch_step(). */
+/* Fills f->layout with f->push, after image_blobs_link_stored(). Returns as fetch_step(). */
 int image_accept_write_layout(struct fetch *f);
 
 #endif

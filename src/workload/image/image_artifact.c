@@ -39,7 +39,7 @@ static const char *url_file_name(struct fetch *f, struct bytes url)
     text[strcspn(text, "?#")] = '\0';
     const char *slash = strrchr(text, '/');
     const char *name = slash != NULL ? slash + 1 : text;
-    return relpath_ok(bytes_str(name)) ? name : "artifact";
+    return relpath_is_valid(bytes_str(name)) ? name : "artifact";
 }
 
 static bool has_any_suffix(const char *name, const char *const *endings)
@@ -137,7 +137,7 @@ static void bypass_proxy_for_loopback(const struct curl_calls *c, CURL *easy)
     arena_deinit(&mem);
 }
 
-int artifact_get(const char *url, const char *file)
+int artifact_download(const char *url, const char *file)
 {
     char why[CURL_ERROR_SIZE] = "";
     const char *mark = getenv(IMAGES_MARK);
@@ -195,7 +195,7 @@ static int verify_checksum(struct fetch *f, const char *file)
         crypto_hash_sha256_update(&state, chunk, got);
     if (in == NULL || ferror(in)) {
         fetch_report("cannot read %s: %s", file, strerror(errno));
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     }
     fclose(in);
     crypto_hash_sha256_final(&state, sum);
@@ -229,7 +229,7 @@ static int unpack_artifact(struct fetch *f, const char *file, const char *name)
     if (chmod(file, 0755) == 0 && rename(file, to) == 0)
         return FETCH_DONE;
     fetch_report("cannot keep %s: %s", f->label, strerror(errno));
-    return FETCH_HOST;
+    return FETCH_HOST_ERROR;
 }
 
 int artifact_fetch(struct fetch *f)
@@ -239,7 +239,7 @@ int artifact_fetch(struct fetch *f)
     const char *const get[] = {"/proc/self/exe", "get", arena_str(&f->mem, url), file, NULL};
     if ((mkdir(f->layout, 0700) != 0 && errno != EEXIST) || mkdir(f->root, 0755) != 0) {
         fetch_report("cannot write %s: %s", f->staging, strerror(errno));
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     }
     int rc = fetch_with_retries(f, &(struct tool){.argv = get, .dir = f->staging});
     if (rc == FETCH_DONE)

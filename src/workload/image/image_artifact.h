@@ -13,6 +13,6 @@
 int artifact_fetch(struct fetch *f);
 
 /* `kith-image get URL FILE`, which artifact_fetch() runs. Returns the exit status, and prints any error on stderr. */
-int artifact_get(const char *url, const char *file);
+int artifact_download(const char *url, const char *file);
 
 #endif

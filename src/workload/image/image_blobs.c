@@ -13,8 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define BY_DIFF_ID    "layer-"
-#define UPLOAD_KEPT_S ((time_t)24 * 3600)
+#define DIFF_ID_PREFIX "layer-"
+#define UPLOAD_KEPT_S  ((time_t)24 * 3600)
 
 const char *image_blobs_path(struct fetch *f, const char *digest)
 {
@@ -44,7 +44,7 @@ static void remove_top_files(const char *layout)
 }
 
 /* Uses symbolic links, so that the layout's size counts only the bytes that this fetch has downloaded. */
-int image_blobs_offer(struct fetch *f)
+int image_blobs_link_stored(struct fetch *f)
 {
     remove_top_files(f->layout);
     bool ok = file_make_directory(stored_path(f, ""), 0700) == 0 && make_directory(f->layout) &&
@@ -84,14 +84,15 @@ int image_blobs_write_index(struct fetch *f, const char *manifest)
 
 static int share_blob(struct fetch *f, const char *digest, uint64_t *bytes)
 {
-    const char *own = image_blobs_path(f, digest), *stored = stored_path(f, digest);
+    const char *in_layout = image_blobs_path(f, digest), *stored = stored_path(f, digest);
     struct stat st;
-    if (lstat(own, &st) != 0)
+    if (lstat(in_layout, &st) != 0)
         return 1;
-    bool added = S_ISREG(st.st_mode) && link(own, stored) == 0;
+    bool added = S_ISREG(st.st_mode) && link(in_layout, stored) == 0;
     if (!added && S_ISREG(st.st_mode) && errno != EEXIST)
         return 1;
-    if (!added && (unlink(own) != 0 || link(stored, own) != 0 || stat(own, &st) != 0))
+    if (!added &&
+        (unlink(in_layout) != 0 || link(stored, in_layout) != 0 || stat(in_layout, &st) != 0))
         return 1;
     *bytes += (uint64_t)st.st_size;
     return 0;
@@ -99,7 +100,7 @@ static int share_blob(struct fetch *f, const char *digest, uint64_t *bytes)
 
 static const char *link_path(struct fetch *f, const char *diff_id)
 {
-    return stored_path(f, arena_printf(&f->mem, BY_DIFF_ID "%s", diff_id));
+    return stored_path(f, arena_printf(&f->mem, DIFF_ID_PREFIX "%s", diff_id));
 }
 
 const char *image_blobs_find(struct fetch *f, const char *diff_id, uint64_t *ret_bytes)
@@ -168,12 +169,12 @@ bool image_blobs_drop_corrupt(struct fetch *f, const struct image_manifest *imag
 {
     bool dropped = false;
     for (uint32_t i = 0; i < image->layers_n; i++) {
-        const char *digest = image->layers[i].blob, *own = image_blobs_path(f, digest);
-        if (!is_corrupt(own, digest))
+        const char *digest = image->layers[i].blob, *in_layout = image_blobs_path(f, digest);
+        if (!is_corrupt(in_layout, digest))
             continue;
         fetch_report("deleted the corrupt blob sha256:%s of %s", digest, f->label);
         unlink(stored_path(f, digest));
-        unlink(own);
+        unlink(in_layout);
         dropped = true;
     }
     return dropped;

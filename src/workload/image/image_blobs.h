@@ -12,7 +12,7 @@
 #include <time.h>
 
 /* Prepares f->layout so that skopeo skips the blobs that the store has. Returns as fetch_step(). */
-int image_blobs_offer(struct fetch *f);
+int image_blobs_link_stored(struct fetch *f);
 
 /* Completes f->layout, whose blobs include this manifest. Returns as fetch_step(). */
 int image_blobs_write_index(struct fetch *f, const char *manifest);

@@ -111,7 +111,7 @@ bool image_builder_check(const struct image_builder *b, struct image_work *w,
 
 static const char *write_dockerfile(struct image_work *w, const char *text)
 {
-    const char *path = image_work_path(w);
+    const char *path = image_work_new_path(w);
     int error = path ? -file_write(path, bytes_str(text), 0600) : 0;
 
     if (error)
@@ -154,7 +154,7 @@ const char *image_builder_build(const struct image_builder *b, struct image_work
                **next = argv;
     const char **variables = arena_array(&w->mem, build->options_n + 2, sizeof(*variables)),
                **variable = variables;
-    const char *id_file = image_work_path(w);
+    const char *id_file = image_work_new_path(w);
     const char *dockerfile =
         build->dockerfile_inline ? write_dockerfile(w, build->dockerfile_inline) : "";
 
@@ -186,7 +186,7 @@ const char *image_builder_build(const struct image_builder *b, struct image_work
     *next = build->context;
     *variable = b->variable;
     if (image_work_run(
-            w, &(struct image_command){.argv = argv, .variables = variables, .shown = true}))
+            w, &(struct image_command){.argv = argv, .variables = variables, .show_output = true}))
         return read_id(w, id_file);
     image_work_fail(w, "the build of %s for %s has failed: %s; see its output above",
                     build->service, platform, buf_cstr(&w->why));
@@ -236,7 +236,7 @@ static bool write_placeholders(struct image_work *w, const char *directory,
 
 static bool save_from_docker(struct image_work *w, const char *id, const char *directory)
 {
-    const char *archive = image_work_path(w);
+    const char *archive = image_work_new_path(w);
     bool ok =
         archive &&
         image_work_run(

@@ -38,8 +38,8 @@ static void load_file(struct registry *r, const char *path, size_t priority)
                                   : rc < 0            ? strerror(-rc)
                                                       : "it is a broken link");
     } else if (cdi_file_read(&s->file, errors.text, &r->mem, &errors) != 0) {
-        r->invalid =
-            arena_printf(&r->mem, "%s:%u: %s", path, errors.list[0].at.line, errors.list[0].what);
+        r->invalid = arena_printf(&r->mem, "%s:%u: %s", path, errors.list[0].at.line,
+                                  errors.list[0].message);
     } else {
         r->sources = s;
     }

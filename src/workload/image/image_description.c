@@ -18,7 +18,7 @@ const char *image_description_hex(const json_t *digest, struct arena *mem)
     const char *text = json_string_value(digest);
     size_t len = strlen(ALGORITHM);
 
-    if (!text || strncmp(text, ALGORITHM, len) != 0 || !blob_digest_ok(bytes_str(text + len)))
+    if (!text || strncmp(text, ALGORITHM, len) != 0 || !blob_digest_is_valid(bytes_str(text + len)))
         return NULL;
     return arena_str(mem, bytes_str(text + len));
 }

@@ -101,12 +101,12 @@ static bool assemble_tar(const char *archive, const char *entries, const char *d
     return out >= 0 && close(out) == 0 && ok;
 }
 
-const char *image_docker_store_layer(struct image_work *w, const char *store,
-                                     const struct image_description *image, uint32_t position)
+const char *image_docker_store_export(struct image_work *w, const char *store,
+                                      const struct image_description *image, uint32_t position)
 {
     const char *layer = arena_printf(&w->mem, "%s/image/" DRIVER "/layerdb/sha256/%s", store,
                                      chain_id(image, position, &w->mem));
-    const char *entries = image_work_path(w), *archive = image_work_path(w);
+    const char *entries = image_work_new_path(w), *archive = image_work_new_path(w);
     struct image_command gunzip = {.argv = (const char *[]){"gzip", "-dc", NULL},
                                    .input = arena_printf(&w->mem, "%s/tar-split.json.gz", layer),
                                    .output = entries};

@@ -14,7 +14,7 @@
 const char *image_docker_store_find(const json_t *inspected, struct arena *mem);
 
 /* Returns the path of a temporary tar archive. NULL: the layer cannot be read. */
-const char *image_docker_store_layer(struct image_work *w, const char *store,
-                                     const struct image_description *image, uint32_t position);
+const char *image_docker_store_export(struct image_work *w, const char *store,
+                                      const struct image_description *image, uint32_t position);
 
 #endif

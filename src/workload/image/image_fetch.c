@@ -48,7 +48,7 @@ const char *fetch_peer_error(struct fetch *f)
 int fetch_fail(const struct fetch *f, const char *verb)
 {
     fetch_report("cannot %s %s: %s", verb, f->label, strerror(errno));
-    return FETCH_HOST;
+    return FETCH_HOST_ERROR;
 }
 
 int fetch_sync(const char *dir)
@@ -139,44 +139,44 @@ static bool is_transient(const struct tool *t)
  * that the disk no longer looks full. */
 static enum tool_outcome run_tool(struct tool *t)
 {
-    enum tool_outcome end = tool_run(t);
-    return end == TOOL_FAILED && strstr(t->error_line, "no space left") != NULL ? TOOL_DISK_FULL
-                                                                                : end;
+    enum tool_outcome outcome = tool_run(t);
+    return outcome == TOOL_FAILED && strstr(t->error_line, "no space left") != NULL ? TOOL_DISK_FULL
+                                                                                    : outcome;
 }
 
 /* Reports a failure, and returns the FETCH_* status. */
-static int classify_result(struct fetch *f, struct tool *t, enum tool_outcome end)
+static int classify_result(struct fetch *f, struct tool *t, enum tool_outcome outcome)
 {
-    switch (end) {
+    switch (outcome) {
     case TOOL_DONE:
         return FETCH_DONE;
     case TOOL_MISSING:
         fetch_report("this host cannot %s: it has no %s", f->purpose, t->argv[0]);
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     case TOOL_TOO_LARGE:
         remember_refusal(f);
         return fetch_refuse(f);
     case TOOL_DISK_FULL:
         fetch_report("this host has no disk space for %s", f->label);
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     case TOOL_STALLED:
         fetch_report("fetching %s made no progress for %d s", f->label,
                      (int)(FETCH_TIMEOUT_US / KITH_SEC));
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     case TOOL_FAILED:
         break;
     }
     if (strstr(t->error_line, "no image found in") !=
         NULL) { /* an image index or a manifest list */
         fetch_report("%s has no variant for this host's CPU architecture", f->label);
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     }
     const char *message = logfmt_message(t->error_line);
     /* The advice comes first, because long messages are truncated in an instance's status. */
     fetch_report("cannot fetch %s%s%s: %s", f->label,
-                 registry_login_advice(message, image_reference_plain(f->reference), &f->mem),
+                 registry_login_advice(message, image_reference_strip_login(f->reference), &f->mem),
                  fetch_peer_error(f), message);
-    return is_transient(t) || t->status == FETCH_ELSEWHERE ? FETCH_HOST : FETCH_INVALID;
+    return is_transient(t) || t->status == FETCH_ELSEWHERE ? FETCH_HOST_ERROR : FETCH_INVALID;
 }
 
 /* ---- steps ---- */
@@ -204,11 +204,11 @@ int fetch_with_retries(struct fetch *f, struct tool *t)
     fetch_report("fetching %s", f->label);
     for (;;) {
         uint64_t before = t->bytes;
-        enum tool_outcome end = run_tool(t);
+        enum tool_outcome outcome = run_tool(t);
         if (t->bytes > before)
             until_us = clock_now_us() + FETCH_TIMEOUT_US;
-        if (end != TOOL_FAILED || !is_transient(t) || clock_now_us() + wait_us > until_us)
-            return classify_result(f, t, end);
+        if (outcome != TOOL_FAILED || !is_transient(t) || clock_now_us() + wait_us > until_us)
+            return classify_result(f, t, outcome);
         fetch_report("waiting for %s%s: %s; retrying in %d s", f->label, fetch_peer_error(f),
                      logfmt_message(t->error_line), (int)(wait_us / KITH_SEC));
         usleep((useconds_t)wait_us);
@@ -226,7 +226,7 @@ static void ignore_progress(void *arg, const char *line, uint64_t bytes)
     (void)bytes;
 }
 
-void fetch_remove(const char *path)
+void fetch_remove_tree(const char *path)
 {
     const char *const argv[] = {"rm", "-rf", "--one-file-system", "--", path, NULL};
     tool_run(&(struct tool){.argv = argv, .on_progress = ignore_progress});

@@ -9,7 +9,7 @@
 #include <limits.h>
 
 /* Exit status of kith-image: success, a problem with the image, or a problem of this host. */
-enum { FETCH_DONE, FETCH_INVALID, FETCH_HOST };
+enum { FETCH_DONE, FETCH_INVALID, FETCH_HOST_ERROR };
 
 /* Exit statuses with which Kith's own tools classify a failure: retry later, or try another host. */
 enum { FETCH_LATER = 75, FETCH_ELSEWHERE = 71 };
@@ -48,7 +48,7 @@ const char *fetch_last_line(void);
 const char *fetch_peer_error(struct fetch *f);
 
 /* Runs a tool that fills t->dir. `activity` appears in status lines: "unpacking". Returns FETCH_DONE, or reports the
- * error and returns FETCH_INVALID or FETCH_HOST. */
+ * error and returns FETCH_INVALID or FETCH_HOST_ERROR. */
 int fetch_step(struct fetch *f, const char *activity, struct tool *t);
 /* Like fetch_step(), but retries transient failures with exponential backoff. */
 int fetch_with_retries(struct fetch *f, struct tool *t);
@@ -60,12 +60,12 @@ int fetch_refuse(const struct fetch *f);
 /* FETCH_DONE if `bytes` is within the limit; otherwise it refuses the image. */
 int fetch_check_size(struct fetch *f, uint64_t bytes);
 
-/* Reports "cannot VERB WHAT" with errno, and returns FETCH_HOST. */
+/* Reports "cannot VERB WHAT" with errno, and returns FETCH_HOST_ERROR. */
 int fetch_fail(const struct fetch *f, const char *verb);
 
 /* Flushes the file system of `dir` to disk. Returns 0, or 1 with errno. */
 int fetch_sync(const char *dir);
 
-void fetch_remove(const char *path);
+void fetch_remove_tree(const char *path);
 
 #endif

@@ -19,10 +19,10 @@ struct files_reader {
 };
 
 /* Rejects paths outside the directory, since a manifest could name any file on this machine. */
-static const char *path_of(struct files_reader *r, const char *path)
+static const char *resolve_path(struct files_reader *r, const char *path)
 {
     path += strncmp(path, "./", 2) == 0 ? 2 : 0;
-    if (relpath_ok(bytes_str(path)))
+    if (relpath_is_valid(bytes_str(path)))
         return arena_printf(&r->w->mem, "%s/%s", r->directory, path);
     image_work_fail(r->w, "its manifest names the file %s, which is not inside it", path);
     return NULL;
@@ -38,7 +38,7 @@ static bool is_damaged(const char *path, const struct buf *text, struct arena *m
 static json_t *load_json(struct files_reader *r, const char *path)
 {
     struct buf text = {0};
-    const char *full = path ? path_of(r, path) : NULL;
+    const char *full = path ? resolve_path(r, path) : NULL;
 
     if (!path)
         image_work_fail(r->w, "a manifest or configuration is missing");
@@ -62,7 +62,7 @@ static json_t *load_json(struct files_reader *r, const char *path)
     return json;
 }
 
-static const char *text_of(const json_t *object, const char *key)
+static const char *get_string(const json_t *object, const char *key)
 {
     return json_string_value(json_object_get(object, key));
 }
@@ -95,7 +95,7 @@ static bool describe_image(struct files_reader *r, json_t *config, const json_t 
 
         if (!path)
             return image_work_fail(r->w, "its layer %u has no SHA-256 digest", i + 1);
-        r->ret->paths[i] = path_of(r, path);
+        r->ret->paths[i] = resolve_path(r, path);
         if (!r->ret->paths[i])
             return false;
     }
@@ -107,18 +107,18 @@ static bool describe_image(struct files_reader *r, json_t *config, const json_t 
 static bool is_same_name(const char *a, const char *b, struct arena *mem)
 {
     struct image_owner any = {.kind = IMAGE_OWNER_CLUSTER};
-    struct bytes full = image_reference_pushed(any, bytes_str(a), mem);
+    struct bytes full = image_reference_for_push(any, bytes_str(a), mem);
 
     return strcmp(a, b) == 0 ||
-           (full.len && bytes_equal(full, image_reference_pushed(any, bytes_str(b), mem)));
+           (full.len && bytes_equal(full, image_reference_for_push(any, bytes_str(b), mem)));
 }
 
 /* Name number i of an entry of manifest.json or index.json; NULL past the last. */
-static const char *name_of(const json_t *entry, size_t i)
+static const char *get_entry_name(const json_t *entry, size_t i)
 {
     const json_t *annotations = json_object_get(entry, "annotations");
-    const char *full = text_of(annotations, "io.containerd.image.name");
-    const char *tag = text_of(annotations, "org.opencontainers.image.ref.name");
+    const char *full = get_string(annotations, "io.containerd.image.name");
+    const char *tag = get_string(annotations, "org.opencontainers.image.ref.name");
 
     if (!annotations)
         return json_string_value(json_array_get(json_object_get(entry, "RepoTags"), i));
@@ -129,10 +129,10 @@ static const json_t *choose_image(struct files_reader *r, const json_t *entries)
 {
     for (size_t k = 0; k < json_array_size(entries); k++) {
         const json_t *entry = json_array_get(entries, k);
-        const char *name = name_of(entry, 0);
+        const char *name = get_entry_name(entry, 0);
 
         for (size_t i = 1; r->name && name && !is_same_name(name, r->name, &r->w->mem); i++)
-            name = name_of(entry, i);
+            name = get_entry_name(entry, i);
         if (r->name ? !name : json_array_size(entries) != 1)
             continue;
         r->ret->name = name ? arena_str(&r->w->mem, bytes_str(name)) : NULL;
@@ -151,7 +151,8 @@ static const json_t *choose_variant(struct files_reader *r, const json_t *entrie
     for (size_t k = 0; k < json_array_size(entries); k++) {
         const json_t *entry = json_array_get(entries, k),
                      *platform = json_object_get(entry, "platform");
-        const char *os = text_of(platform, "os"), *architecture = text_of(platform, "architecture");
+        const char *os = get_string(platform, "os"),
+                   *architecture = get_string(platform, "architecture");
 
         if (!platform || (os && architecture && strcmp(os, "linux") == 0 &&
                           strcmp(architecture, r->architecture) == 0))
@@ -169,7 +170,7 @@ static bool read_archive(struct files_reader *r)
     const json_t *entries = load_json(r, "manifest.json"),
                  *entry = entries ? choose_image(r, entries) : NULL;
 
-    return entry && describe_image(r, load_json(r, text_of(entry, "Config")),
+    return entry && describe_image(r, load_json(r, get_string(entry, "Config")),
                                    json_object_get(entry, "Layers"));
 }
 

@@ -29,7 +29,7 @@ struct inspection {
 };
 
 /* skopeo refuses NAME:TAG@DIGEST, so drop the tag, which Docker ignores too. */
-static const char *source_of(const struct image_facts *image, struct arena *mem)
+static const char *format_source(const struct image_facts *image, struct arena *mem)
 {
     char *name = arena_str(mem, image->reference), *at = strchr(name, '@');
     const char *digest = at ? arena_str(mem, bytes_str(at + 1)) : arena_str(mem, image->digest);
@@ -58,11 +58,11 @@ static bool is_loopback(struct bytes reference, struct arena *mem)
     return ipaddr_is_localhost(bytes_str(host));
 }
 
-static void start_skopeo(struct inspection *x, bool config, struct arena *mem)
+static void start_skopeo(struct inspection *run, bool config, struct arena *mem)
 {
-    const struct image_facts *image = x->image;
+    const struct image_facts *image = run->image;
     const char *platform = image->platforms_n ? arena_str(mem, image->platforms[0]) : NULL;
-    const char *argv[12] = {"skopeo", arena_printf(mem, "--command-timeout=%us", x->timeout_s),
+    const char *argv[12] = {"skopeo", arena_printf(mem, "--command-timeout=%us", run->timeout_s),
                             "--override-os=linux"};
     size_t n = 3;
 
@@ -74,15 +74,16 @@ static void start_skopeo(struct inspection *x, bool config, struct arena *mem)
         argv[n++] = "--config";
     if (is_loopback(image->reference, mem))
         argv[n++] = "--tls-verify=false";
-    argv[n] = source_of(image, mem);
-    x->out = memfd_create("skopeo-out", MFD_CLOEXEC);
-    x->err = memfd_create("skopeo-err", MFD_CLOEXEC);
-    struct spawn_plan plan = {.argv = argv, .fds = {SPAWN_NULL, x->out, x->err}, .fds_n = 3};
-    int error = x->out < 0 || x->err < 0 ? errno : spawn_start(&x->pid, &plan);
+    argv[n] = format_source(image, mem);
+    run->out = memfd_create("skopeo-out", MFD_CLOEXEC);
+    run->err = memfd_create("skopeo-err", MFD_CLOEXEC);
+    struct spawn_plan plan = {.argv = argv, .fds = {SPAWN_NULL, run->out, run->err}, .fds_n = 3};
+    int error = run->out < 0 || run->err < 0 ? errno : spawn_start(&run->pid, &plan);
 
     if (error)
-        x->failure = error == ENOENT ? "skopeo is not installed on this machine: install it"
-                                     : arena_printf(mem, "cannot run skopeo: %s", strerror(error));
+        run->failure = error == ENOENT
+                           ? "skopeo is not installed on this machine: install it"
+                           : arena_printf(mem, "cannot run skopeo: %s", strerror(error));
 }
 
 static struct bytes read_and_close(int fd, struct arena *mem)
@@ -100,7 +101,7 @@ static struct bytes read_and_close(int fd, struct arena *mem)
 }
 
 /* skopeo reports MANIFEST_UNKNOWN of the distribution specification as an error in parsing the name. */
-static const char *failure_of(char *errors)
+static const char *describe_failure(char *errors)
 {
     const char *message = logfmt_message(errors);
 
@@ -110,22 +111,23 @@ static const char *failure_of(char *errors)
 }
 
 /* Waits for skopeo and returns its output. *ret_json is the parsed output, or NULL after a failure. */
-static struct bytes wait_for_skopeo(struct inspection *x, json_t **ret_json, struct arena *mem)
+static struct bytes wait_for_skopeo(struct inspection *run, json_t **ret_json, struct arena *mem)
 {
     int status = -1;
 
-    while (!x->failure && waitpid(x->pid, &status, 0) < 0 && errno == EINTR)
+    while (!run->failure && waitpid(run->pid, &status, 0) < 0 && errno == EINTR)
         continue;
-    struct bytes out = read_and_close(x->out, mem);
-    char *errors = arena_str(mem, read_and_close(x->err, mem));
+    struct bytes out = read_and_close(run->out, mem);
+    char *errors = arena_str(mem, read_and_close(run->err, mem));
 
     *ret_json = status ? NULL : json_loadb((const char *)out.data, out.len, 0, NULL);
-    if (!*ret_json && !x->failure)
-        x->failure = status ? failure_of(errors) : "its manifest or configuration is not JSON";
+    if (!*ret_json && !run->failure)
+        run->failure =
+            status ? describe_failure(errors) : "its manifest or configuration is not JSON";
     return out;
 }
 
-static struct bytes text_of(const json_t *value, struct arena *mem)
+static struct bytes copy_string(const json_t *value, struct arena *mem)
 {
     return arena_bytes(mem, bytes_str(json_is_string(value) ? json_string_value(value) : ""));
 }
@@ -133,10 +135,10 @@ static struct bytes text_of(const json_t *value, struct arena *mem)
 static void add_platform(struct image_facts *image, struct bytes *all, const json_t *platform,
                          struct arena *mem)
 {
-    struct bytes architecture = text_of(json_object_get(platform, "architecture"), mem);
+    struct bytes architecture = copy_string(json_object_get(platform, "architecture"), mem);
 
     if (architecture.len &&
-        bytes_equal_str(text_of(json_object_get(platform, "os"), mem), "linux") &&
+        bytes_equal_str(copy_string(json_object_get(platform, "os"), mem), "linux") &&
         image->platforms_n < IMAGE_FACTS_PLATFORMS_MAX_ITEMS)
         all[image->platforms_n++] =
             bytes_str(arena_printf(mem, "linux/" BYTES_FMT, BYTES_ARG(architecture)));
@@ -160,19 +162,19 @@ static void read_manifest(struct image_facts *image, struct bytes raw, const jso
 }
 
 /* The items of an array, or the keys of an object. */
-static const struct bytes *texts_of(json_t *all, uint32_t *ret_n, struct arena *mem)
+static const struct bytes *copy_strings(json_t *all, uint32_t *ret_n, struct arena *mem)
 {
     struct bytes *texts =
         arena_array(mem, json_array_size(all) + json_object_size(all), sizeof(*texts));
 
     for (*ret_n = 0; *ret_n < json_array_size(all); ++*ret_n)
-        texts[*ret_n] = text_of(json_array_get(all, *ret_n), mem);
+        texts[*ret_n] = copy_string(json_array_get(all, *ret_n), mem);
     for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at))
         texts[(*ret_n)++] = arena_bytes(mem, bytes_str(json_object_iter_key(at)));
     return texts;
 }
 
-static uint32_t number_of(const json_t *object, const char *key, json_int_t unit)
+static uint32_t get_number(const json_t *object, const char *key, json_int_t unit)
 {
     json_int_t value = json_integer_value(json_object_get(object, key)) / unit;
 
@@ -186,18 +188,18 @@ static void read_config(struct image_facts *image, const json_t *document, struc
 
     if (!image->platforms_n)
         add_platform(image, arena_alloc(mem, sizeof(struct bytes)), document, mem);
-    image->stop_signal = text_of(json_object_get(config, "StopSignal"), mem);
-    image->volumes = texts_of(json_object_get(config, "Volumes"), &image->volumes_n, mem);
-    image->ports = texts_of(json_object_get(config, "ExposedPorts"), &image->ports_n, mem);
+    image->stop_signal = copy_string(json_object_get(config, "StopSignal"), mem);
+    image->volumes = copy_strings(json_object_get(config, "Volumes"), &image->volumes_n, mem);
+    image->ports = copy_strings(json_object_get(config, "ExposedPorts"), &image->ports_n, mem);
     /* Safe to truncate: the list is only used to name ports. */
     if (image->ports_n > IMAGE_FACTS_PORTS_MAX_ITEMS)
         image->ports_n = IMAGE_FACTS_PORTS_MAX_ITEMS;
-    image->test = texts_of(json_object_get(health, "Test"), &image->test_n, mem);
-    image->interval_ms = number_of(health, "Interval", 1000000);
-    image->timeout_ms = number_of(health, "Timeout", 1000000);
-    image->start_period_ms = number_of(health, "StartPeriod", 1000000);
-    image->start_interval_ms = number_of(health, "StartInterval", 1000000);
-    image->retries = number_of(health, "Retries", 1);
+    image->test = copy_strings(json_object_get(health, "Test"), &image->test_n, mem);
+    image->interval_ms = get_number(health, "Interval", 1000000);
+    image->timeout_ms = get_number(health, "Timeout", 1000000);
+    image->start_period_ms = get_number(health, "StartPeriod", 1000000);
+    image->start_interval_ms = get_number(health, "StartInterval", 1000000);
+    image->retries = get_number(health, "Retries", 1);
 }
 
 bool image_inspect_config(struct image_facts *image, struct bytes config, struct arena *mem)
@@ -230,23 +232,23 @@ static void inspect_group(struct inspection *group, size_t n, struct arena *mem,
         json_decref(json);
     }
     for (size_t i = 0; i < n; i++) {
-        struct inspection *x = &group[i];
+        struct inspection *run = &group[i];
 
-        if (x->reads_config) {
-            (void)wait_for_skopeo(x, &json, mem);
-            read_config(x->image, json, mem);
+        if (run->reads_config) {
+            (void)wait_for_skopeo(run, &json, mem);
+            read_config(run->image, json, mem);
             json_decref(json);
-            if (!x->needs_config) /* the digest alone still keeps all replicas on one image */
-                x->failure = NULL;
+            if (!run->needs_config) /* the digest alone still keeps all replicas on one image */
+                run->failure = NULL;
         }
-        if (!x->failure && wire_check(&image_facts_struct, x->image, &err))
-            x->failure = arena_printf(mem, "%s %s", err.field, err.why);
-        if (!x->failure)
+        if (!run->failure && wire_check(&image_facts_struct, run->image, &err))
+            run->failure = arena_printf(mem, "%s %s", err.field, err.why);
+        if (!run->failure)
             continue;
-        x->image->digest = (struct bytes){0};
+        run->image->digest = (struct bytes){0};
         buf_printf(why, "cannot read the image " BYTES_FMT ": %.*s%s\n",
-                   BYTES_ARG(x->image->reference), (int)strcspn(x->failure, "\n"), x->failure,
-                   registry_login_advice(x->failure, x->image->reference, mem));
+                   BYTES_ARG(run->image->reference), (int)strcspn(run->failure, "\n"), run->failure,
+                   registry_login_advice(run->failure, run->image->reference, mem));
     }
 }
 

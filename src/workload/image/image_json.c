@@ -90,7 +90,7 @@ static void read_volumes(struct image_config *ret, json_t *map, struct arena *me
     for (void *at = json_object_iter(map); at && ret->volumes_n < IMAGE_CONFIG_VOLUMES_MAX_ITEMS;
          at = json_object_iter_next(map, at))
         paths[ret->volumes_n++] =
-            wire_text_make(mem, bytes_str(json_object_iter_key(at)), IMAGE_CONFIG_VOLUMES_MAX);
+            wire_text_sanitize(mem, bytes_str(json_object_iter_key(at)), IMAGE_CONFIG_VOLUMES_MAX);
     ret->volumes = paths;
 }
 
@@ -153,8 +153,8 @@ static int read_layers(struct image_manifest *ret, const json_t *manifest, const
     return 0;
 }
 
-int image_json_manifest(struct image_manifest *ret, const char *layout, struct arena *mem,
-                        struct buf *why)
+int image_json_read_manifest(struct image_manifest *ret, const char *layout, struct arena *mem,
+                             struct buf *why)
 {
     char path[PATH_MAX];
     int rc = 1;
@@ -286,7 +286,8 @@ static json_t *list_architectures(const json_t *profile)
     return json_array();
 }
 
-int image_json_seccomp(struct buf *out, const char *path, uint64_t capabilities, struct buf *why)
+int image_json_convert_seccomp(struct buf *out, const char *path, uint64_t capabilities,
+                               struct buf *why)
 {
     static const char *const profile_keys[] = {"defaultAction", "defaultErrnoRet", NULL};
     static const char *const rule_keys[] = {"names", "action", "errnoRet", "args", NULL};

@@ -25,11 +25,12 @@ struct image_manifest {
 };
 
 /* Reads the first image of a layout into `mem`. Returns 0, or 1 with the reason in *why. */
-int image_json_manifest(struct image_manifest *ret, const char *layout, struct arena *mem,
-                        struct buf *why);
+int image_json_read_manifest(struct image_manifest *ret, const char *layout, struct arena *mem,
+                             struct buf *why);
 
 /* Writes the profile at `path` in runc's format, with the rules that apply to this machine and these capabilities.
  * Returns 0, or 1 with the reason in *why. */
-int image_json_seccomp(struct buf *out, const char *path, uint64_t capabilities, struct buf *why);
+int image_json_convert_seccomp(struct buf *out, const char *path, uint64_t capabilities,
+                               struct buf *why);
 
 #endif

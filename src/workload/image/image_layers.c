@@ -175,7 +175,7 @@ static int create_layer(const struct unpacking *u)
                       /* sync= */ false) != 0 ||
          fetch_sync(layer) != 0 || rename(layer, u->dir) != 0))
         rc = fetch_fail(f, "store");
-    fetch_remove(scratch_path(f, ""));
+    fetch_remove_tree(scratch_path(f, ""));
     return rc;
 }
 
@@ -213,7 +213,7 @@ int image_layers_lock(const char *store)
 
 /* A layer that is unpacked already is not verified again, so any image with its chain ID gets its files. The IDs of a
  * pushed image therefore depend on its owner, and end with a letter that no diff ID has. */
-static const char **chain_ids(struct fetch *f, const struct image_manifest *image)
+static const char **compute_chain_ids(struct fetch *f, const struct image_manifest *image)
 {
     struct arena *mem = &f->mem;
     const char **ids = arena_array(mem, image->layers_n, sizeof *ids);
@@ -251,14 +251,14 @@ static int link_layers(struct fetch *f, const char *const *ids, uint32_t n)
 
 int image_layers_unpack(struct fetch *f, const struct image_manifest *image)
 {
-    fetch_remove(scratch_path(f, ""));
+    fetch_remove_tree(scratch_path(f, ""));
     if (image->layers_n == 0)
         return mkdir(f->root, 0755) == 0 ? link_layers(f, NULL, 0) : fetch_fail(f, "store");
     /* The mounts disappear with this process, however it exits. */
     if (image->layers_n > 1 &&
         (unshare(CLONE_NEWNS) != 0 || mount("none", "/", NULL, MS_REC | MS_SLAVE, NULL) != 0))
         return fetch_fail(f, "mount the layers of");
-    const char **ids = chain_ids(f, image);
+    const char **ids = compute_chain_ids(f, image);
     int rc = link_layers(f, ids, image->layers_n);
     for (uint32_t i = 0; rc == FETCH_DONE && i < image->layers_n; i++) {
         const char *dir = arena_printf(&f->mem, "%s/" IMAGES_LAYERS "/%s", f->store, ids[i]);

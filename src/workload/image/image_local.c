@@ -29,7 +29,7 @@ bool image_local_is_file(const char *source)
 
 static const char *make_directory(struct image_work *w)
 {
-    const char *path = image_work_path(w);
+    const char *path = image_work_new_path(w);
 
     if (!path || mkdir(path, 0700) == 0)
         return path;
@@ -171,7 +171,7 @@ static bool pack_without_export(struct image_local *image, struct image_work *w,
         if (image->packed[at].path)
             continue;
         const char *path =
-            image->docker_store ? image_docker_store_layer(w, image->docker_store, d, at) : NULL;
+            image->docker_store ? image_docker_store_export(w, image->docker_store, d, at) : NULL;
 
         if (!path || !image_pack(&image->packed[at], w, path, d->diff_ids[at], wanted->max_bytes))
             return false;

@@ -36,7 +36,7 @@ bool image_pack_check_size(struct image_work *w, uint64_t bytes, uint64_t max_by
 static const char *decompress_layer(struct image_work *w, const char *path)
 {
     enum image_compression compression = image_compression_of(path);
-    const char *plain = compression == IMAGE_PLAIN ? path : image_work_path(w);
+    const char *plain = compression == IMAGE_PLAIN ? path : image_work_new_path(w);
     struct image_command gunzip = {
         .argv = (const char *[]){"gzip", "-dc", NULL}, .input = path, .output = plain};
 
@@ -116,7 +116,7 @@ bool image_pack(struct packed_layer *ret, struct image_work *w, const char *path
     const char *plain = image_pack_check_size(w, (uint64_t)st.st_size, max_bytes)
                             ? decompress_layer(w, path)
                             : NULL;
-    const char *packed = plain ? image_work_path(w) : NULL;
+    const char *packed = plain ? image_work_new_path(w) : NULL;
 
     if (!packed ||
         (stat(plain, &st) == 0 && !image_pack_check_size(w, (uint64_t)st.st_size, max_bytes)))

@@ -39,7 +39,7 @@ static bool read_digest(int fd, digest_text ret)
 
 enum { UNUSABLE = FETCH_LATER + 1 }; /* the sender's copy is unusable, but the link still works */
 
-struct receiving {
+struct receiver {
     struct fetch *fetch;
     const char *host;
     struct image_link link;
@@ -47,18 +47,18 @@ struct receiving {
     kith_time reported_us;
 };
 
-static int set_peer_error(struct receiving *r, int rc, const char *why)
+static int set_peer_error(struct receiver *r, int rc, const char *why)
 {
     r->fetch->peer_error = arena_printf(&r->fetch->mem, "from %s: %s", r->host, why);
     return rc;
 }
 
-static int fail_link(struct receiving *r)
+static int fail_link(struct receiver *r)
 {
     return set_peer_error(r, FETCH_LATER, image_link_error(&r->link, &r->fetch->mem));
 }
 
-static void report_progress(struct receiving *r)
+static void report_progress(struct receiver *r)
 {
     if (clock_now_us() < r->reported_us + KITH_SEC)
         return;
@@ -67,7 +67,7 @@ static void report_progress(struct receiving *r)
                  r->bytes >> 20);
 }
 
-static int receive_into(struct receiving *r, int fd, uint64_t size, digest_text ret_digest)
+static int receive_into(struct receiver *r, int fd, uint64_t size, digest_text ret_digest)
 {
     crypto_hash_sha256_state state;
     uint8_t chunk[1 << 16], sum[crypto_hash_sha256_BYTES];
@@ -88,7 +88,7 @@ static int receive_into(struct receiving *r, int fd, uint64_t size, digest_text 
     return FETCH_DONE;
 }
 
-static int store_blob(struct receiving *r, const char *digest, uint64_t size)
+static int store_blob(struct receiver *r, const char *digest, uint64_t size)
 {
     struct fetch *f = r->fetch;
     digest_text actual = "";
@@ -108,7 +108,7 @@ static int store_blob(struct receiving *r, const char *digest, uint64_t size)
     return rc;
 }
 
-static int receive_blob(struct receiving *r, const char *digest, uint64_t max_bytes)
+static int receive_blob(struct receiver *r, const char *digest, uint64_t max_bytes)
 {
     struct fetch *f = r->fetch;
     uint64_t size;
@@ -124,21 +124,21 @@ static int receive_blob(struct receiving *r, const char *digest, uint64_t max_by
                               arena_printf(&f->mem, "its blob sha256:%.12s is too large", digest));
     if (!tool_has_disk_space(f->layout, size)) {
         fetch_report("this host has no disk space for %s", f->label);
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     }
     return store_blob(r, digest, size);
 }
 
 /* The digest of a pushed image is that of its configuration. */
-static bool contradicts_pin(struct bytes reference, const struct image_manifest *image,
-                            struct arena *mem)
+static bool has_wrong_digest(struct bytes reference, const struct image_manifest *image,
+                             struct arena *mem)
 {
     return image_reference_is_pushed(reference) &&
            !bytes_equal_str(image_reference_digest(reference),
                             arena_printf(mem, "sha256:%s", image->config_digest));
 }
 
-static int receive_description(struct receiving *r, struct image_manifest *ret)
+static int receive_description(struct receiver *r, struct image_manifest *ret)
 {
     struct fetch *f = r->fetch;
     digest_text manifest, config;
@@ -152,9 +152,9 @@ static int receive_description(struct receiving *r, struct image_manifest *ret)
         rc = receive_blob(r, config, JSON_MAX_BYTES);
     if (rc == FETCH_DONE)
         rc = image_blobs_write_index(f, manifest);
-    if (rc == FETCH_DONE && image_json_manifest(ret, f->layout, &f->mem, &why) != 0)
+    if (rc == FETCH_DONE && image_json_read_manifest(ret, f->layout, &f->mem, &why) != 0)
         rc = set_peer_error(r, UNUSABLE, buf_cstr(&why));
-    else if (rc == FETCH_DONE && contradicts_pin(f->reference, ret, &f->mem))
+    else if (rc == FETCH_DONE && has_wrong_digest(f->reference, ret, &f->mem))
         rc = set_peer_error(r, UNUSABLE, "its copy has another digest");
     else if (rc == FETCH_DONE && !architecture_runs_here(ret->architecture))
         rc = set_peer_error(
@@ -165,7 +165,7 @@ static int receive_description(struct receiving *r, struct image_manifest *ret)
 }
 
 /* Continues after a corrupt blob, so that the next source has to supply only that blob. */
-static int receive_layers(struct receiving *r, const struct image_manifest *image)
+static int receive_layers(struct receiver *r, const struct image_manifest *image)
 {
     struct fetch *f = r->fetch;
     uint64_t max_bytes = f->max_bytes > 0 ? f->max_bytes + r->bytes : UINT64_MAX;
@@ -185,7 +185,7 @@ static int receive_layers(struct receiving *r, const struct image_manifest *imag
 
 static int receive_image(struct fetch *f, const struct image_host *host)
 {
-    struct receiving r = {
+    struct receiver r = {
         .fetch = f, .host = arena_str(&f->mem, host->name), .reported_us = clock_now_us()};
     struct image_manifest image = {0};
     fetch_report("copying %s from %s", f->label, r.host);
@@ -254,13 +254,13 @@ int image_peers_send(struct fetch *f, int from, int to)
     struct buf why = {0};
     if (!images_find(&stored, f->store, f->reference, &f->mem)) {
         fetch_report("it does not have the image");
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     }
-    int rc = FETCH_HOST;
+    int rc = FETCH_HOST_ERROR;
     snprintf(f->layout, sizeof f->layout, "%s/layout", stored.dir);
     if (access(f->layout, F_OK) != 0)
         fetch_report("an earlier release has pulled the image, and has not kept its blobs");
-    else if (image_json_manifest(&image, f->layout, &f->mem, &why) != 0)
+    else if (image_json_read_manifest(&image, f->layout, &f->mem, &why) != 0)
         fetch_report("%s", buf_cstr(&why));
     else
         rc = serve_blobs(f, &image, from, to);

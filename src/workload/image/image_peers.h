@@ -18,8 +18,8 @@
 #include "lib/base/arena.h"
 #include "workload/image/image_fetch.h"
 
-/* Fills f->layout, after image_blobs_offer(), from the hosts in the catalog. Returns as fetch_step(), or FETCH_LATER
- * if no host has sent the complete image. f->peer_error then has the last error, if any host was tried. */
+/* Fills f->layout, after image_blobs_link_stored(), from the hosts in the catalog. Returns as fetch_step(), or
+ * FETCH_LATER if no host has sent the complete image. f->peer_error then has the last error, if any host was tried. */
 int image_peers_fetch(struct fetch *f);
 
 /* Serves a receiver on these descriptors until it disconnects. Returns as fetch_step(). */

@@ -19,14 +19,14 @@ struct resolving {
     const char *store;
     struct resolve_images request;
     struct image_facts *images; /* one per requested reference */
-    kith_time until_us;
+    kith_time deadline_us;
     struct buf why, input;
     struct arena mem;
 };
 
 static unsigned seconds_left(const struct resolving *r)
 {
-    kith_time left_us = r->until_us - clock_now_us();
+    kith_time left_us = r->deadline_us - clock_now_us();
     return left_us > 0 ? (unsigned)(left_us / KITH_SEC) : 0;
 }
 
@@ -90,7 +90,7 @@ static void resolve_on_host(struct resolving *r, const struct image_host *host, 
 /* ---- last known digest of a tag ---- */
 
 /* Stores a resolved digest as a pinned reference, or falls back on the stored one. */
-static void remember_or_recall(struct resolving *r, struct image_facts *image)
+static void save_or_load_digest(struct resolving *r, struct image_facts *image)
 {
     char path[PATH_MAX];
     if (image_reference_is_layout(image->reference) ||
@@ -116,7 +116,7 @@ static int finish_resolving(struct resolving *r, bool ok, int to)
 {
     struct buf out = {0};
     if (ok) {
-        struct bytes why = wire_text_make(&r->mem, buf_bytes(&r->why), RESOLVED_IMAGES_WHY_MAX);
+        struct bytes why = wire_text_sanitize(&r->mem, buf_bytes(&r->why), RESOLVED_IMAGES_WHY_MAX);
         resolved_images_encode(&out,
                                &(struct resolved_images){r->images, r->request.references_n, why});
         ok = image_link_write(to, buf_bytes(&out));
@@ -156,7 +156,7 @@ int image_resolve(const char *store, int file)
     uint32_t count = order.request.references_n;
     bool *failed_here = arena_array(&r.mem, count + 1, sizeof *failed_here);
     r.request = order.request;
-    r.until_us = clock_now_us() + order.request.timeout_s * KITH_SEC;
+    r.deadline_us = clock_now_us() + order.request.timeout_s * KITH_SEC;
     inspect_here(&r, order.request.timeout_s / 2);
     for (uint32_t i = 0; i < count; i++)
         failed_here[i] = r.images[i].digest.len == 0;
@@ -164,7 +164,7 @@ int image_resolve(const char *store, int file)
         resolve_on_host(&r, &order.hosts[i], /* layouts_only= */ i >= IMAGE_RESOLVE_REGISTRY_HOSTS);
     drop_solved_errors(&r, failed_here);
     for (uint32_t i = 0; i < count; i++)
-        remember_or_recall(&r, &r.images[i]);
+        save_or_load_digest(&r, &r.images[i]);
     return finish_resolving(&r, ftruncate(file, 0) == 0 && lseek(file, 0, SEEK_SET) == 0, file);
 }
 

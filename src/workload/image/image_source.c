@@ -32,7 +32,7 @@ static const char *registry_source(const char *reference, struct arena *mem)
 
 static int run_skopeo(struct fetch *f)
 {
-    const char *name = arena_str(&f->mem, image_reference_plain(f->reference));
+    const char *name = arena_str(&f->mem, image_reference_strip_login(f->reference));
     /* --src-tls-verify=true is the default, but as a flag it would override registries.conf. */
     const char *const argv[] = {"skopeo",
                                 "--debug", /* otherwise skopeo does not log rate limiting */
@@ -76,7 +76,7 @@ static int download_from_peers(struct fetch *f, const char *error_prefix)
         return rc;
     fetch_report("cannot fetch %s: %sno other host has sent it%s", f->label, error_prefix,
                  fetch_peer_error(f));
-    return FETCH_HOST;
+    return FETCH_HOST_ERROR;
 }
 
 static int download_from_layout(struct fetch *f)
@@ -88,7 +88,7 @@ static int download_from_layout(struct fetch *f)
     if (rc != FETCH_DONE || image_source_is_local(f))
         return rc;
     fetch_report("the layout of %s was rebuilt while it was read", f->label);
-    return FETCH_HOST;
+    return FETCH_HOST_ERROR;
 }
 
 int image_source_download(struct fetch *f)

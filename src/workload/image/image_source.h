@@ -11,7 +11,7 @@
  */
 #include "workload/image/image_fetch.h"
 
-/* Fills f->layout, after image_blobs_offer(). Returns as fetch_step(). */
+/* Fills f->layout, after image_blobs_link_stored(). Returns as fetch_step(). */
 int image_source_download(struct fetch *f);
 
 /* Whether f->reference is pinned to a digest, and names an OCI layout on this host with that image. The download

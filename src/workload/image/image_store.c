@@ -26,7 +26,7 @@
 #define KEPT_SECONDS (7 * 24 * 3600) /* images unused for this long are removed */
 #define PULL_TRIES   3 /* when a blob of the store turns out to be corrupt, or has just been swept */
 
-enum { FETCH_PRESENT = FETCH_HOST + 1 }; /* the store has it under another reference */
+enum { FETCH_PRESENT = FETCH_HOST_ERROR + 1 }; /* the store has it under another reference */
 
 int image_store_write_seccomp(const char *store, uint64_t capabilities)
 {
@@ -36,7 +36,7 @@ int image_store_write_seccomp(const char *store, uint64_t capabilities)
     /* Containers that start together would share the temporary file. */
     int lock = open(store, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int rc = lock < 0 || flock(lock, LOCK_EX) != 0 ||
-             image_json_seccomp(&text, IMAGES_SECCOMP_PROFILE, capabilities, &why) != 0 ||
+             image_json_convert_seccomp(&text, IMAGES_SECCOMP_PROFILE, capabilities, &why) != 0 ||
              rundir_write(store, name, buf_bytes(&text), /* sync= */ true) != 0;
     if (rc != 0)
         fetch_report("cannot make a seccomp filter from %s: %s", IMAGES_SECCOMP_PROFILE,
@@ -45,7 +45,7 @@ int image_store_write_seccomp(const char *store, uint64_t capabilities)
         close(lock);
     buf_deinit(&text);
     buf_deinit(&why);
-    return rc == 0 ? FETCH_DONE : FETCH_HOST;
+    return rc == 0 ? FETCH_DONE : FETCH_HOST_ERROR;
 }
 
 /* A sweep that reads the store during the rename could miss the image's links to its layers. */
@@ -74,9 +74,9 @@ static int commit_staging(struct fetch *f, const struct image_config *config, co
              rename_image(f, to) != 0 || images_set_reference(f->store, f->reference, digest) != 0;
     if (rc != 0)
         fetch_report("cannot keep %s: %s", f->label, strerror(errno));
-    fetch_remove(f->staging);
+    fetch_remove_tree(f->staging);
     buf_deinit(&text);
-    return rc == 0 ? FETCH_DONE : FETCH_HOST;
+    return rc == 0 ? FETCH_DONE : FETCH_HOST_ERROR;
 }
 
 /* True if the store has this digest under another reference. Marks it as used, so that the sweep after this fetch
@@ -90,13 +90,14 @@ static bool touch_if_stored(const struct fetch *f, const char *digest)
 static int read_manifest(struct fetch *f, struct image_manifest *ret)
 {
     struct buf why = {0};
-    int rc = image_json_manifest(ret, f->layout, &f->mem, &why) == 0 ? FETCH_DONE : FETCH_INVALID;
+    int rc =
+        image_json_read_manifest(ret, f->layout, &f->mem, &why) == 0 ? FETCH_DONE : FETCH_INVALID;
     if (rc != FETCH_DONE) {
         fetch_report("no %s: %s", f->label, buf_cstr(&why));
     } else if (!architecture_runs_here(ret->architecture)) {
         fetch_report("%s is built for %s, which is not this host's CPU architecture", f->label,
                      ret->architecture);
-        rc = FETCH_HOST;
+        rc = FETCH_HOST_ERROR;
     }
     buf_deinit(&why);
     return rc;
@@ -109,7 +110,7 @@ static int pull_image(struct fetch *f, struct image_config *config, char digest[
     struct image_manifest image;
     uint64_t packed_bytes;
     *ret_retry = false;
-    int rc = image_blobs_offer(f);
+    int rc = image_blobs_link_stored(f);
     if (rc == FETCH_DONE)
         rc = image_source_download(f);
     if (rc == FETCH_DONE)
@@ -128,7 +129,7 @@ static int pull_image(struct fetch *f, struct image_config *config, char digest[
     if (rc == FETCH_DONE)
         rc = image_layers_unpack(f, &image);
     *ret_retry = rc != FETCH_DONE && image_blobs_drop_corrupt(f, &image);
-    return *ret_retry ? FETCH_HOST : rc;
+    return *ret_retry ? FETCH_HOST_ERROR : rc;
 }
 
 /* Fills f->staging, or returns FETCH_PRESENT. */
@@ -140,7 +141,7 @@ static int fill_staging(struct fetch *f, struct image_config *config,
     if (!is_image && !touch_if_stored(f, digest)) {
         rc = artifact_fetch(f);
         if (rc == FETCH_DONE)
-            fetch_remove(f->layout);
+            fetch_remove_tree(f->layout);
     }
     for (int tries = 0; again && tries < PULL_TRIES; tries++)
         rc = pull_image(f, config, digest, &again);
@@ -157,26 +158,26 @@ static int add_to_store(struct fetch *f)
 {
     struct image_config config = {0};
     char digest[IMAGES_DIGEST_MAX];
-    bool is_image = !images_artifact(f->reference, digest);
+    bool is_image = !images_get_artifact_dir(f->reference, digest);
     if (!images_path(f->staging, f->store, "new-", f->reference, "")) {
         fetch_report("the data directory's path is too long");
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     }
     snprintf(f->layout, sizeof f->layout, "%s/layout", f->staging);
     snprintf(f->root, sizeof f->root, "%s/root", f->staging);
     if (!rundir_make(f->staging, 0700))
         return fetch_fail(f, "store");
-    fetch_remove(f->root);
+    fetch_remove_tree(f->root);
     int rc = fill_staging(f, &config, digest, is_image);
     if (rc == FETCH_PRESENT) {
         rc = images_set_reference(f->store, f->reference, digest) == 0 ? FETCH_DONE
                                                                        : fetch_fail(f, "store");
-        fetch_remove(f->staging);
+        fetch_remove_tree(f->staging);
     } else if (rc == FETCH_DONE) {
         rc = commit_staging(f, &config, digest, is_image);
     } else { /* keep the download for the next attempt, unless that is pointless */
         bool useless = rc == FETCH_INVALID || f->push != NULL || is_nearly_full(f->store);
-        fetch_remove(useless ? f->staging : f->root);
+        fetch_remove_tree(useless ? f->staging : f->root);
     }
     return rc;
 }
@@ -187,16 +188,16 @@ int image_store_fetch(struct fetch *f)
     struct image found;
     if (!rundir_make(f->store, 0711)) {
         fetch_report("cannot create %s: %s", f->store, strerror(errno));
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     }
     if (!images_path(path, f->store, "ref-", f->reference, ".lock")) {
         fetch_report("the data directory's path is too long");
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     }
     int lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (lock < 0) {
         fetch_report("cannot write %s: %s", path, strerror(errno));
-        return FETCH_HOST;
+        return FETCH_HOST_ERROR;
     }
     if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
         fetch_report("waits for %s, which is being fetched", f->label);
@@ -229,13 +230,14 @@ void image_store_prepare(struct fetch *f, const char *store, const char *referen
 {
     *f = (struct fetch){.store = store, .reference = bytes_str(reference), .max_bytes = max_bytes};
     char digest[IMAGES_DIGEST_MAX];
-    bool artifact = images_artifact(f->reference, digest);
-    struct bytes plain = image_reference_plain(f->reference), pin = image_reference_digest(plain);
+    bool artifact = images_get_artifact_dir(f->reference, digest);
+    struct bytes plain = image_reference_strip_login(f->reference),
+                 pin = image_reference_digest(plain);
     /* Abbreviate the digest, so that the error still fits in the instance's status. */
-    int shown = (int)(pin.len > 0 ? plain.len - IMAGES_SUM_DIGITS + 12 : plain.len);
+    int name_len = (int)(pin.len > 0 ? plain.len - IMAGES_SUM_DIGITS + 12 : plain.len);
     struct bytes url =
         url_redact(bytes_str(artifact ? strchr(strchr(reference, ':') + 1, ':') + 1 : ""), &f->mem);
     f->label = artifact ? arena_printf(&f->mem, "artifact " BYTES_FMT, BYTES_ARG(url))
-                        : arena_printf(&f->mem, "image %.*s", shown, arena_str(&f->mem, plain));
+                        : arena_printf(&f->mem, "image %.*s", name_len, arena_str(&f->mem, plain));
     f->purpose = artifact ? "unpack it" : "run containers";
 }

@@ -5,7 +5,7 @@
  *
  * Only one process at a time fetches a reference. The others wait, and then find it in the store. An interrupted
  * download is kept, and the next attempt resumes it. Functions that return an int return FETCH_DONE, or report the
- * reason with fetch_report() and return FETCH_INVALID or FETCH_HOST.
+ * reason with fetch_report() and return FETCH_INVALID or FETCH_HOST_ERROR.
  */
 #include "workload/image/image_fetch.h"
 

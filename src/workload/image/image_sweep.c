@@ -52,7 +52,7 @@ static void empty_trash(struct sweep *s)
             continue;
         /* Persist the rename before deleting. Ignore errors, because a full disk must still be cleaned up. */
         (void)fsync(dirfd(d));
-        fetch_remove(path_of(s, e->d_name));
+        fetch_remove_tree(path_of(s, e->d_name));
     }
     closedir(d);
 }
@@ -63,14 +63,14 @@ static void empty_trash(struct sweep *s)
 static bool discard_unused(struct sweep *s, const char *dir, const char *lock_path,
                            const char *stamp_path)
 {
-    struct stat st, held, named;
+    struct stat st, locked, at_path;
     if (stat(stamp_path, &st) != 0 || st.st_mtime > s->unused_since)
         return false;
     int fd = open(lock_path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return false;
-    bool discarded = flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &held) == 0 &&
-                     stat(lock_path, &named) == 0 && held.st_ino == named.st_ino &&
+    bool discarded = flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &locked) == 0 &&
+                     stat(lock_path, &at_path) == 0 && locked.st_ino == at_path.st_ino &&
                      move_to_trash(s, dir);
     close(fd);
     return discarded;
@@ -80,11 +80,11 @@ static bool discard_unused(struct sweep *s, const char *dir, const char *lock_pa
 static bool list_referenced(struct sweep *s, struct buf *ret)
 {
     struct image_catalog catalog;
-    bool known = image_catalog_file_read(&catalog, s->store, &s->mem);
+    bool has_catalog = image_catalog_file_read(&catalog, s->store, &s->mem);
     for (uint32_t i = 0; i < catalog.images_n; i++)
         buf_printf(ret, BYTES_FMT "\n",
                    BYTES_ARG(images_directory(s->store, catalog.images[i].reference, &s->mem)));
-    return known;
+    return has_catalog;
 }
 
 /* kith-run locks the configuration of the image that it runs, and each start sets that file's time. */
@@ -94,13 +94,14 @@ static unsigned discard_images(struct sweep *s)
     DIR *d = opendir(s->store);
     if (d == NULL)
         return 0;
-    struct buf named = {0};
-    bool known = list_referenced(s, &named);
+    struct buf referenced = {0};
+    bool has_catalog = list_referenced(s, &referenced);
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         const char *dir = path_of(s, e->d_name);
         if (has_prefix(e->d_name, "sha256-")) {
             const char *config = arena_printf(&s->mem, "%s/config", dir);
-            if (known && strstr(buf_cstr(&named), arena_printf(&s->mem, "%s\n", e->d_name)) == NULL)
+            if (has_catalog &&
+                strstr(buf_cstr(&referenced), arena_printf(&s->mem, "%s\n", e->d_name)) == NULL)
                 images += discard_unused(s, dir, config, config);
         } else if (has_prefix(e->d_name, "new-")) {
             const char *key = e->d_name + strlen("new-");
@@ -108,7 +109,7 @@ static unsigned discard_images(struct sweep *s)
         }
     }
     closedir(d);
-    buf_deinit(&named);
+    buf_deinit(&referenced);
     return images;
 }
 

@@ -24,7 +24,7 @@
 
 /* ---- disk usage ---- */
 
-static uint64_t counted; /* nftw() has no context argument */
+static uint64_t total_bytes; /* nftw() has no context argument */
 
 static int add_file_size(const char *path, const struct stat *st, int type, struct FTW *at)
 {
@@ -33,15 +33,15 @@ static int add_file_size(const char *path, const struct stat *st, int type, stru
     (void)at;
     /* Not st_blocks, which can miss data that is being written back. */
     if (S_ISREG(st->st_mode) && st->st_nlink > 0)
-        counted += (uint64_t)st->st_size / st->st_nlink;
+        total_bytes += (uint64_t)st->st_size / st->st_nlink;
     return 0;
 }
 
 static uint64_t measure_dir(const char *dir)
 {
-    counted = 0;
+    total_bytes = 0;
     nftw(dir, add_file_size, 32, FTW_PHYS | FTW_MOUNT);
-    return counted;
+    return total_bytes;
 }
 
 bool tool_has_disk_space(const char *directory, uint64_t bytes)
@@ -105,20 +105,20 @@ static enum tool_outcome check_limits(struct tool *t, struct size_monitor *m)
     if (t->dir == NULL || now_us < m->next_us)
         return TOOL_DONE;
     uint64_t bytes = measure_dir(t->dir);
-    kith_time then_us = clock_now_us();
-    m->next_us = then_us + SIZE_CHECK_FACTOR * (then_us - now_us);
-    if (m->next_us < then_us + SIZE_CHECK_MS * KITH_MS)
-        m->next_us = then_us + SIZE_CHECK_MS * KITH_MS;
+    kith_time after_us = clock_now_us();
+    m->next_us = after_us + SIZE_CHECK_FACTOR * (after_us - now_us);
+    if (m->next_us < after_us + SIZE_CHECK_MS * KITH_MS)
+        m->next_us = after_us + SIZE_CHECK_MS * KITH_MS;
     if (bytes != t->bytes)
-        m->changed_us = then_us;
+        m->changed_us = after_us;
     t->bytes = bytes;
-    if (then_us >= m->reported_us + KITH_SEC) {
-        m->reported_us = then_us;
+    if (after_us >= m->reported_us + KITH_SEC) {
+        m->reported_us = after_us;
         t->on_progress(t->arg, NULL, bytes);
     }
     if (t->max_bytes > 0 && bytes > t->max_bytes)
         return TOOL_TOO_LARGE;
-    if (t->stall_us > 0 && then_us > m->changed_us + t->stall_us)
+    if (t->stall_us > 0 && after_us > m->changed_us + t->stall_us)
         return TOOL_STALLED;
     return tool_has_disk_space(t->dir, 0) ? TOOL_DONE : TOOL_DISK_FULL;
 }
@@ -126,23 +126,23 @@ static enum tool_outcome check_limits(struct tool *t, struct size_monitor *m)
 static enum tool_outcome monitor_tool(struct tool *t, struct reader *r, pid_t pid)
 {
     struct size_monitor monitor = {.changed_us = clock_now_us(), .reported_us = clock_now_us()};
-    enum tool_outcome end = TOOL_DONE;
-    while (end == TOOL_DONE) {
+    enum tool_outcome outcome = TOOL_DONE;
+    while (outcome == TOOL_DONE) {
         struct pollfd fd = {.fd = r->fd, .events = POLLIN};
         if (poll(&fd, 1, SIZE_CHECK_MS) > 0 && !read_lines(t, r))
             break;
-        end = check_limits(t, &monitor);
+        outcome = check_limits(t, &monitor);
     }
-    if (end != TOOL_DONE)
+    if (outcome != TOOL_DONE)
         kill(pid, SIGKILL);
     int status = spawn_wait(pid);
     monitor.next_us = 0;
-    if (end == TOOL_DONE) /* include the program's last writes */
-        end = check_limits(t, &monitor);
+    if (outcome == TOOL_DONE) /* include the program's last writes */
+        outcome = check_limits(t, &monitor);
     t->status = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-    if (end != TOOL_DONE)
-        return end;
-    if (WIFEXITED(status) && WEXITSTATUS(status) == SPAWN_ABSENT)
+    if (outcome != TOOL_DONE)
+        return outcome;
+    if (WIFEXITED(status) && WEXITSTATUS(status) == SPAWN_EXEC_FAILED)
         return TOOL_MISSING;
     return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? TOOL_DONE : TOOL_FAILED;
 }
@@ -162,9 +162,9 @@ enum tool_outcome tool_run(struct tool *t)
         snprintf(t->error_line, sizeof t->error_line, "cannot fork: %s", strerror(error));
         return TOOL_FAILED;
     }
-    enum tool_outcome end = monitor_tool(t, &reader, pid);
+    enum tool_outcome outcome = monitor_tool(t, &reader, pid);
     close(reader.fd);
-    return end;
+    return outcome;
 }
 
 static void add_login(json_t *auths, struct bytes login, struct arena *mem)

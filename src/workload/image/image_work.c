@@ -56,7 +56,8 @@ static void on_signal(int number)
     if (running > 0 && kill(running, SIGTERM) == 0)
         (void)spawn_wait(running);
     remove_directory(w->directory);
-    if (w->interrupted && write(STDERR_FILENO, w->interrupted, strlen(w->interrupted)) < 0)
+    if (w->interrupt_message &&
+        write(STDERR_FILENO, w->interrupt_message, strlen(w->interrupt_message)) < 0)
         _exit(1);
     raise(number);
 }
@@ -73,7 +74,7 @@ static void set_handlers(void (*handler)(int))
     }
 }
 
-const char *image_work_path(struct image_work *w)
+const char *image_work_new_path(struct image_work *w)
 {
     if (!w->directory) {
         const char *chosen = getenv("TMPDIR"),
@@ -129,16 +130,16 @@ static int spawn_command(pid_t *ret, const struct image_command *c, int out, int
 
     if (input == -1)
         return errno;
-    int output = c->output  ? open(c->output, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)
-                 : c->shown ? STDERR_FILENO
-                            : out;
+    int output = c->output        ? open(c->output, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)
+                 : c->show_output ? STDERR_FILENO
+                                  : out;
     int error = errno;
 
     if (output != -1)
         error = spawn_start(
             ret, &(struct spawn_plan){.argv = c->argv,
                                       .env = environment_with(c->variables, mem),
-                                      .fds = {input, output, c->shown ? SPAWN_INHERIT : err},
+                                      .fds = {input, output, c->show_output ? SPAWN_INHERIT : err},
                                       .fds_n = 3});
     if (c->input)
         close(input);

@@ -10,9 +10,9 @@
 #include "lib/base/arena.h"
 #include "lib/base/buf.h"
 
-struct image_work {          /* zero-initialize */
-    const char *interrupted; /* the line to print after such a signal; may be NULL */
-    const char *directory;   /* NULL: none was needed yet */
+struct image_work {                /* zero-initialize */
+    const char *interrupt_message; /* the line to print after such a signal; may be NULL */
+    const char *directory;         /* NULL: none was needed yet */
     unsigned paths;
     struct buf why;
     struct arena mem;
@@ -26,14 +26,14 @@ bool image_work_fail(struct image_work *w, const char *format, ...)
 
 /* Returns a new path in the temporary directory, which is below $TMPDIR or /var/tmp. On failure, returns NULL and
  * sets w->why. */
-const char *image_work_path(struct image_work *w);
+const char *image_work_new_path(struct image_work *w);
 
 struct image_command {
     const char *const *argv; /* never given to a shell */
     /* NULL-terminated NAME=VALUE list added to the environment; may be NULL. */
     const char *const *variables;
     const char *input, *output; /* files; NULL: no input, and the output is kept in `printed` */
-    bool shown;                 /* all its output goes to this process's standard error instead */
+    bool show_output;           /* all its output goes to this process's standard error instead */
     bool missing;               /* result: the program is not installed */
     const char *printed;
 };

@@ -75,7 +75,7 @@ static bool receive_fds(int connection, int fds[3])
     return true;
 }
 
-int attach_await(const char *bundle, const struct fetch_order *order, int fds[3], char *why,
+int attach_await(const char *bundle, const struct fetch_options *order, int fds[3], char *why,
                  size_t why_size)
 {
     struct arena mem = {0};

@@ -14,7 +14,7 @@
 
 /* Waits for the session, with the signals and progress reports of `order`. Returns the connection, and the
  * descriptors in `fds`. On failure, returns -1 with the reason in `why`. */
-int attach_await(const char *bundle, const struct fetch_order *order, int fds[3], char *why,
+int attach_await(const char *bundle, const struct fetch_options *order, int fds[3], char *why,
                  size_t why_size);
 /* Ends the session, and closes the connection. */
 void attach_end(int connection);

@@ -20,7 +20,7 @@ static const char *query_cdi_edits(char **argv, struct cdi_edits *ret, struct ar
     int fd = memfd_create("cdi", MFD_CLOEXEC);
     if (fd < 0)
         return "cannot read the CDI files: no more file descriptors";
-    int status = tool_wait(argv, (int[]){fd, fd}, 2);
+    int status = tool_run_and_wait(argv, (int[]){fd, fd}, 2);
     size_t size = fstat(fd, &st) == 0 ? (size_t)st.st_size : 0;
     char *output = arena_alloc(mem, size + 1);
     bool complete = size > 0 && pread(fd, output, size, 0) == (ssize_t)size;
@@ -34,7 +34,7 @@ static const char *query_cdi_edits(char **argv, struct cdi_edits *ret, struct ar
 }
 
 /* As in other runtimes, a node without an owner belongs to the container's user. */
-static const char *resolve_node(const struct cdi_node *node, const struct container_user *who,
+static const char *resolve_node(const struct cdi_node *node, const struct container_user *user,
                                 struct container_device *ret, struct arena *mem)
 {
     const char *path = arena_str(mem, node->host_path.len > 0 ? node->host_path : node->path);
@@ -58,12 +58,12 @@ static const char *resolve_node(const struct cdi_node *node, const struct contai
                                               : present       ? st.st_mode
                                                               : 0666) &
                                              0777,
-                                     .uid = node->uid >= 0 ? (uid_t)node->uid : who->uid,
-                                     .gid = node->gid >= 0 ? (gid_t)node->gid : who->gid};
+                                     .uid = node->uid >= 0 ? (uid_t)node->uid : user->uid,
+                                     .gid = node->gid >= 0 ? (gid_t)node->gid : user->gid};
     return NULL;
 }
 
-static const char *add_nodes(struct container_plan *plan, const struct container_user *who,
+static const char *add_nodes(struct container_plan *plan, const struct container_user *user,
                              struct arena *mem)
 {
     const struct cdi_edits *edits = &plan->cdi;
@@ -76,7 +76,7 @@ static const char *add_nodes(struct container_plan *plan, const struct container
         uint32_t at = 0;
         while (at < plan->devices_n && !bytes_equal_str(edits->nodes[i].path, all[at].at))
             at++;
-        const char *error = resolve_node(&edits->nodes[i], who, &all[at], mem);
+        const char *error = resolve_node(&edits->nodes[i], user, &all[at], mem);
         if (error != NULL)
             return error;
         plan->devices_n += at == plan->devices_n;
@@ -130,22 +130,22 @@ static const char *add_mounts(struct container_plan *plan, struct arena *mem)
     return NULL;
 }
 
-static const char *add_groups(const struct cdi_edits *edits, struct container_user *who)
+static const char *add_groups(const struct cdi_edits *edits, struct container_user *user)
 {
     for (uint32_t i = 0; i < edits->groups_n; i++) {
         unsigned at = 0;
-        while (at < who->groups_n && who->groups[at] != edits->groups[i])
+        while (at < user->groups_n && user->groups[at] != edits->groups[i])
             at++;
         if (at == CONTAINER_GROUPS_MAX)
             return "with those of its CDI devices, the container has too many groups";
-        who->groups[at] = edits->groups[i];
-        who->groups_n += at == who->groups_n;
+        user->groups[at] = edits->groups[i];
+        user->groups_n += at == user->groups_n;
     }
     return NULL;
 }
 
 int cdi_apply(const struct container_spec *spec, struct container_plan *plan,
-              struct container_user *who, struct arena *mem, char *why, size_t why_size)
+              struct container_user *user, struct arena *mem, char *why, size_t why_size)
 {
     char *argv[CONTAINER_SPEC_DEVICES_MAX_ITEMS + 3] = {NULL, "cdi"};
     size_t n = 2;
@@ -157,12 +157,12 @@ int cdi_apply(const struct container_spec *spec, struct container_plan *plan,
     argv[0] = fetch_sibling_path(mem, "kith-image");
     const char *error = query_cdi_edits(argv, &plan->cdi, mem);
     if (error == NULL)
-        error = add_nodes(plan, who, mem);
+        error = add_nodes(plan, user, mem);
     if (error == NULL)
         error = add_mounts(plan, mem);
     if (error == NULL)
-        error = add_groups(&plan->cdi, who);
+        error = add_groups(&plan->cdi, user);
     if (error != NULL)
         snprintf(why, why_size, "%s", error);
-    return error != NULL ? CHILD_HOST : 0;
+    return error != NULL ? CHILD_HOST_ERROR : 0;
 }

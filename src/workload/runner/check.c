@@ -18,14 +18,14 @@
 #include <time.h>
 #include <unistd.h>
 
-#define SPARE_US                                                                                   \
+#define TIMEOUT_MARGIN_US                                                                          \
     (1 *                                                                                           \
      KITH_SEC) /* Margin after the timeout. kithd enforces the timeout, so this is only a fallback. */
 
 struct check {
     struct stopper stopper;
-    int status;         /* the program's wait status */
-    kith_time until_us; /* KITH_NEVER: no timeout */
+    int status;            /* the program's wait status */
+    kith_time deadline_us; /* KITH_NEVER: no timeout */
     uint64_t open_files;
 };
 
@@ -34,15 +34,15 @@ static void read_settings(struct check *c)
 {
     const char *text = getenv(RUNDIR_CHECK);
     int64_t timeout_ms = 0;
-    c->until_us = KITH_NEVER;
+    c->deadline_us = KITH_NEVER;
     if (text == NULL)
         return;
     if (sscanf(text, RUNDIR_CHECK_FORMAT, &timeout_ms, &c->open_files) == 2 && timeout_ms > 0)
-        c->until_us = clock_now_us() + timeout_ms * KITH_MS + SPARE_US;
+        c->deadline_us = clock_now_us() + timeout_ms * KITH_MS + TIMEOUT_MARGIN_US;
     unsetenv(RUNDIR_CHECK);
 }
 
-struct plan {
+struct child_args {
     const struct child_user *who;
     const char *dir;
     char **argv, **env;
@@ -53,7 +53,7 @@ struct plan {
 /* Runs in the child. */
 static int exec_program(void *arg)
 {
-    const struct plan *p = arg;
+    const struct child_args *p = arg;
     if (isatty(0)) { /* an interactive `kith exec` */
         setsid();
         ioctl(0, TIOCSCTTY, 0);
@@ -73,10 +73,10 @@ static char **program_env(struct arena *mem)
 {
     char **env = root_env_of_service(environ, mem);
     size_t n = 0;
-    bool complete = !isatty(0);
+    bool term_ok = !isatty(0);
     for (; env[n] != NULL; n++)
-        complete = complete || strncmp(env[n], "TERM=", strlen("TERM=")) == 0;
-    if (complete)
+        term_ok = term_ok || strncmp(env[n], "TERM=", strlen("TERM=")) == 0;
+    if (term_ok)
         return env;
     char **more = memcpy(arena_array(mem, n + 2, sizeof *more), env, n * sizeof *env);
     more[n] = arena_printf(mem, "TERM=xterm");
@@ -102,11 +102,11 @@ static void supervise_check(struct check *c, const sigset_t *signals)
 {
     while (reap_children(c)) {
         kith_time now_us = clock_now_us();
-        if (!c->stopper.killing && (c->stopper.first_exited || now_us >= c->until_us))
+        if (!c->stopper.killing && (c->stopper.first_exited || now_us >= c->deadline_us))
             stopper_signal(&c->stopper, SIGKILL, SIGNAL_BY_KITHD);
         kith_time at_us = stopper_tick(&c->stopper);
         if (!c->stopper.killing)
-            at_us = c->until_us;
+            at_us = c->deadline_us;
         kith_time wait_us = at_us > now_us ? kith_time_min(at_us - now_us, KITH_HOUR) : 0;
         struct timespec wait = {.tv_sec = wait_us / KITH_SEC, .tv_nsec = wait_us % KITH_SEC * 1000};
         if (sigtimedwait(signals, /* info= */ NULL, &wait) == SIGRTMIN && !c->stopper.killing)
@@ -143,12 +143,12 @@ int check_run(const char *user, const char *dir, char **argv)
         return 127;
     struct arena mem = {0};
     char **saved_env = environ; /* the child shares this memory, and overwrites environ */
-    struct plan plan = {.who = &who,
-                        .dir = dir,
-                        .argv = argv,
-                        .env = program_env(&mem),
-                        .open_files = c.open_files,
-                        .parent = getpid()};
+    struct child_args plan = {.who = &who,
+                              .dir = dir,
+                              .argv = argv,
+                              .env = program_env(&mem),
+                              .open_files = c.open_files,
+                              .parent = getpid()};
     c.stopper.first = child_clone(exec_program, &plan);
     environ = saved_env;
     arena_deinit(&mem);

@@ -82,8 +82,8 @@ static const char *switch_user(const struct child_user *who)
     return NULL;
 }
 
-int child_user_of(const struct run_intent *intent, struct child_user *ret, char *why,
-                  size_t why_size)
+int child_find_intent_user(const struct run_intent *intent, struct child_user *ret, char *why,
+                           size_t why_size)
 {
     char user[RUN_INTENT_IDS_MAX + 1];
     struct bytes who = intent->ids.len > 0 ? intent->ids : intent->user;
@@ -132,7 +132,7 @@ static int make_data_dir(const char *dir, uid_t uid, gid_t gid, bool with_files,
     if (failed ||
         (rc == 0 && st.st_uid != uid && (fchown(fd, uid, gid) < 0 || fchmod(fd, 0700) < 0))) {
         snprintf(why, why_size, "cannot create the data directory %s: %s", dir, strerror(errno));
-        rc = CHILD_HOST;
+        rc = CHILD_HOST_ERROR;
     }
     if (fd >= 0)
         close(fd);
@@ -205,7 +205,7 @@ const char *child_prepare_exec(const struct child_user *who, const char *dir, ui
     umask(022);
     reset_signals();
     /* After switching the user, which clears the parent-death signal. */
-    if (!spawn_die_with(parent, SIGKILL))
+    if (!spawn_set_death_signal(parent, SIGKILL))
         _exit(127);
     return NULL;
 }
@@ -216,7 +216,7 @@ pid_t child_clone(int (*program)(void *arg), void *arg)
     return clone(program, stack + sizeof stack, CLONE_VM | CLONE_VFORK | SIGCHLD, arg);
 }
 
-struct plan {
+struct child_args {
     char **argv, **env;
     const char *dir;
     struct child_user who;
@@ -224,8 +224,8 @@ struct plan {
     const struct confined *confined;
     bool kith_program; /* the program is one of Kith's */
     pid_t parent;
-    int out, err;     /* pipes to write to */
-    char failed[256]; /* error message, written by the child through the shared memory */
+    int out, err;    /* pipes to write to */
+    char error[256]; /* error message, written by the child through the shared memory */
 };
 
 bool child_is_host_error(int error)
@@ -238,10 +238,10 @@ bool child_is_host_error(int error)
     return found;
 }
 
-static void fail_child(struct plan *p, const char *what)
+static void fail_child(struct child_args *p, const char *what)
 {
-    int status = child_is_host_error(errno) ? CHILD_HOST : CHILD_INVALID;
-    snprintf(p->failed, sizeof p->failed, "%s: %s", what, strerror(errno));
+    int status = child_is_host_error(errno) ? CHILD_HOST_ERROR : CHILD_INVALID;
+    snprintf(p->error, sizeof p->error, "%s: %s", what, strerror(errno));
     _exit(status);
 }
 
@@ -266,7 +266,7 @@ static void exec_from_path(char **argv)
 
 static int exec_program(void *arg)
 {
-    struct plan *p = arg;
+    struct child_args *p = arg;
     setpgid(0, 0);
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if (dup2(null, 0) < 0 || dup2(p->out, 1) < 0 || dup2(p->err, 2) < 0)
@@ -274,43 +274,43 @@ static int exec_program(void *arg)
     if (confine_enter(p->confined) != 0)
         fail_child(p, "cannot enter its cgroup");
     /* Kith may be installed where the service's user has no access, such as below /root. */
-    int own = p->kith_program ? open(p->argv[0], O_PATH | O_CLOEXEC) : -1;
+    int program_fd = p->kith_program ? open(p->argv[0], O_PATH | O_CLOEXEC) : -1;
     const char *failed = child_prepare_exec(&p->who, p->dir, p->open_files, p->parent);
     if (failed != NULL)
         fail_child(p, failed);
     close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
     environ = p->env;
     exec_from_path(p->argv);
-    if (own >= 0 && errno == EACCES)
-        fexecve(own, p->argv, p->env);
-    int status = child_is_host_error(errno) ? CHILD_HOST : CHILD_INVALID;
-    exec_error_format(p->failed, sizeof p->failed, p->argv[0], errno);
+    if (program_fd >= 0 && errno == EACCES)
+        fexecve(program_fd, p->argv, p->env);
+    int status = child_is_host_error(errno) ? CHILD_HOST_ERROR : CHILD_INVALID;
+    exec_error_format(p->error, sizeof p->error, p->argv[0], errno);
     _exit(status);
 }
 
 /* kith-bus runs functions and watches the servers of the message bus; kith-run holds floating addresses. */
-static bool is_kith_program(const struct run_intent *in)
+static bool is_kith_program(const struct run_intent *intent)
 {
-    return in->argv_n > 0 &&
-           (bytes_equal_str(in->argv[0], "kith-bus") || bytes_equal_str(in->argv[0], "kith-run"));
+    return intent->argv_n > 0 && (bytes_equal_str(intent->argv[0], "kith-bus") ||
+                                  bytes_equal_str(intent->argv[0], "kith-run"));
 }
 
-static char **make_argv(const struct run_intent *in, struct arena *mem)
+static char **make_argv(const struct run_intent *intent, struct arena *mem)
 {
-    char **argv = arena_array(mem, in->argv_n + 1, sizeof *argv);
-    for (uint32_t i = 0; i < in->argv_n; i++)
-        argv[i] = arena_str(mem, in->argv[i]);
-    if (is_kith_program(in))
+    char **argv = arena_array(mem, intent->argv_n + 1, sizeof *argv);
+    for (uint32_t i = 0; i < intent->argv_n; i++)
+        argv[i] = arena_str(mem, intent->argv[i]);
+    if (is_kith_program(intent))
         argv[0] = fetch_sibling_path(mem, argv[0]);
     return argv;
 }
 
-static char **make_env(const struct run_intent *in, struct arena *mem)
+static char **make_env(const struct run_intent *intent, struct arena *mem)
 {
-    char **env = arena_array(mem, in->env_n + 1, sizeof *env);
-    for (uint32_t i = 0; i < in->env_n; i++)
-        env[i] = arena_printf(mem, BYTES_FMT "=" BYTES_FMT, BYTES_ARG(in->env[i].key),
-                              BYTES_ARG(in->env[i].value));
+    char **env = arena_array(mem, intent->env_n + 1, sizeof *env);
+    for (uint32_t i = 0; i < intent->env_n; i++)
+        env[i] = arena_printf(mem, BYTES_FMT "=" BYTES_FMT, BYTES_ARG(intent->env[i].key),
+                              BYTES_ARG(intent->env[i].value));
     return env;
 }
 
@@ -337,14 +337,14 @@ bool child_open_pipes(struct output_pipes *ret, int *ret_out, int *ret_err)
     return true;
 }
 
-static int spawn_child(struct plan *p, pid_t *ret_pid, struct output_pipes *ret_output, char *why,
-                       size_t why_size)
+static int spawn_child(struct child_args *p, pid_t *ret_pid, struct output_pipes *ret_output,
+                       char *why, size_t why_size)
 {
     struct output_pipes pipes;
     int status = 0;
     if (!child_open_pipes(&pipes, &p->out, &p->err)) {
         snprintf(why, why_size, "cannot create a pipe: %s", strerror(errno));
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     }
     p->parent = getpid();
     char **saved_env = environ; /* the child shares this memory, and overwrites environ */
@@ -353,7 +353,7 @@ static int spawn_child(struct plan *p, pid_t *ret_pid, struct output_pipes *ret_
     int error = errno;
     close(p->out);
     close(p->err);
-    if (pid > 0 && p->failed[0] == '\0') {
+    if (pid > 0 && p->error[0] == '\0') {
         *ret_pid = pid;
         *ret_output = pipes;
         return 0;
@@ -362,24 +362,25 @@ static int spawn_child(struct plan *p, pid_t *ret_pid, struct output_pipes *ret_
     close(pipes.err);
     if (pid < 0) {
         snprintf(why, why_size, "cannot fork: %s", strerror(error));
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     }
-    snprintf(why, why_size, "cannot run %s", p->failed);
+    snprintf(why, why_size, "cannot run %s", p->error);
     waitpid(pid, &status, 0);
-    return WIFEXITED(status) && WEXITSTATUS(status) == CHILD_HOST ? CHILD_HOST : CHILD_INVALID;
+    return WIFEXITED(status) && WEXITSTATUS(status) == CHILD_HOST_ERROR ? CHILD_HOST_ERROR
+                                                                        : CHILD_INVALID;
 }
 
 int child_start(const struct run_intent *intent, const struct confined *confined, pid_t *ret_pid,
                 struct output_pipes *ret_output, char *why, size_t why_size)
 {
     struct arena mem = {0};
-    struct plan plan = {.argv = make_argv(intent, &mem),
-                        .env = make_env(intent, &mem),
-                        .open_files = intent->open_files,
-                        .kith_program = is_kith_program(intent),
-                        .confined = confined};
+    struct child_args plan = {.argv = make_argv(intent, &mem),
+                              .env = make_env(intent, &mem),
+                              .open_files = intent->open_files,
+                              .kith_program = is_kith_program(intent),
+                              .confined = confined};
     plan.dir = intent->data_dir.len > 0 ? arena_str(&mem, intent->data_dir) : "/";
-    int rc = child_user_of(intent, &plan.who, why, why_size) != 0 ? CHILD_INVALID : 0;
+    int rc = child_find_intent_user(intent, &plan.who, why, why_size) != 0 ? CHILD_INVALID : 0;
     if (rc == 0 && intent->data_dir.len > 0)
         rc = child_make_directory(plan.dir, &plan.who, why, why_size);
     if (rc == 0)

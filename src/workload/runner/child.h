@@ -20,7 +20,7 @@
  * CHILD_HOST_ERROR for a problem of this host, such as a full disk. On failure `why` has the reason, any child has been
  * reaped, and *ret_pid is unchanged.
  */
-enum { CHILD_INVALID = 1, CHILD_HOST };
+enum { CHILD_INVALID = 1, CHILD_HOST_ERROR };
 
 int child_start(const struct run_intent *intent, const struct confined *confined, pid_t *ret_pid,
                 struct output_pipes *ret_output, char *why, size_t why_size);
@@ -42,8 +42,8 @@ struct child_user {
  * reason in `why`. */
 int child_find_user(const char *user, struct child_user *ret, char *why, size_t why_size);
 /* child_find_user() for the user of an intent. */
-int child_user_of(const struct run_intent *intent, struct child_user *ret, char *why,
-                  size_t why_size);
+int child_find_intent_user(const struct run_intent *intent, struct child_user *ret, char *why,
+                           size_t why_size);
 
 /* Like vfork(): the child shares this process's memory, and the parent is suspended until the child execs or
  * `program` returns its exit status. That costs a third of a fork. Returns -1 with errno. */

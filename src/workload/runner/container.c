@@ -43,7 +43,7 @@ struct start { /* state shared by the steps of a start */
     struct arena *mem;
     char *data, *id;
     char *writable; /* directory of the writable layer, relative to the bundle */
-    struct fetch_order order;
+    struct fetch_options fetch;
     struct container_network network;
     int listener, input, output; /* the container's ends */
     int errors;                  /* -1: standard error goes to `output` */
@@ -65,8 +65,8 @@ static void remove_bundle(const struct start *s)
     if (access(s->run->dir, F_OK) != 0)
         return;
     if (access(arena_printf(s->mem, "%s/%s", runc, s->id), F_OK) == 0)
-        tool_wait(argv, NULL, 0);
-    tool_remove(s->run->dir);
+        tool_run_and_wait(argv, NULL, 0);
+    tool_remove_tree(s->run->dir);
 }
 
 /* Removes the bundles of instances whose kith-run was killed and not restarted here, which shows in an unlocked run
@@ -103,10 +103,10 @@ static int open_kept_layer(struct start *s)
     s->writable = arena_printf(s->mem, "../../" CONTAINER_WRITABLE "/%s", s->id);
     if (bytes_equal(rundir_read(dir, "version", s->mem), version))
         return 0;
-    tool_remove(dir);
+    tool_remove_tree(dir);
     if (!rundir_make(arena_printf(s->mem, "%s/" CONTAINER_WRITABLE, s->data), 0700) ||
         mkdir(dir, 0700) != 0 || rundir_write(dir, "version", version, /* sync= */ false) != 0)
-        return fail_start(s, CHILD_HOST, dir);
+        return fail_start(s, CHILD_HOST_ERROR, dir);
     return 0;
 }
 
@@ -132,7 +132,7 @@ static int make_bundle(struct start *s)
         mkdir(arena_printf(s->mem, "%s/root", s->run->dir), 0755) != 0 ||
         mkdir(arena_printf(s->mem, "%s/" CONTAINER_ETC, s->run->dir), 0700) != 0 ||
         mkdir(arena_printf(s->mem, "%s/runc", s->run->dir), 0755) != 0)
-        return fail_start(s, CHILD_HOST, s->run->dir);
+        return fail_start(s, CHILD_HOST_ERROR, s->run->dir);
     s->writable = ".";
     int rc = ulid_is_zero(&s->intent->version) ? 0 : open_kept_layer(s);
     if (rc != 0)
@@ -140,13 +140,13 @@ static int make_bundle(struct start *s)
     char *upper = writable_path(s, "upper");
     char *work = writable_path(s, "work");
     if (!rundir_make(work, 0755))
-        return fail_start(s, CHILD_HOST, work);
+        return fail_start(s, CHILD_HOST_ERROR, work);
     if (access(upper, F_OK) == 0)
         return 0;
     /* The container's / gets the owner and mode of overlayfs's upper directory. */
     if (mkdir(upper, 0755) != 0 || stat(top_layer(s), &root) != 0 ||
         chmod(upper, root.st_mode & 07777) != 0 || chown(upper, root.st_uid, root.st_gid) != 0)
-        return fail_start(s, CHILD_HOST, upper);
+        return fail_start(s, CHILD_HOST_ERROR, upper);
     return 0;
 }
 
@@ -162,13 +162,14 @@ static int mount_root(const struct start *s)
                                  s->writable, s->writable);
     if (layers_n > 0 && symlink(arena_printf(s->mem, "%s/" IMAGES_LINKS, image),
                                 arena_printf(s->mem, "%s/" IMAGES_LINKS, s->run->dir)) != 0)
-        return fail_start(s, CHILD_HOST, s->run->dir);
+        return fail_start(s, CHILD_HOST_ERROR, s->run->dir);
     int rc = 0, previous_cwd = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (!isolation_unshare() || chdir(s->run->dir) != 0 ||
         mount("kith", "root", "overlay", 0, options) != 0)
-        rc = fail_start(s, CHILD_HOST, "cannot mount the container's files");
+        rc = fail_start(s, CHILD_HOST_ERROR, "cannot mount the container's files");
     if (previous_cwd < 0 || fchdir(previous_cwd) != 0)
-        rc = rc != 0 ? rc : fail_start(s, CHILD_HOST, "cannot return to the working directory");
+        rc = rc != 0 ? rc
+                     : fail_start(s, CHILD_HOST_ERROR, "cannot return to the working directory");
     close(previous_cwd);
     return rc;
 }
@@ -210,18 +211,18 @@ static int prepare_host_side(const struct start *s, struct container_plan *plan)
 {
     const struct container_spec *spec = &s->intent->container;
     const struct container_user *who = plan->user;
-    struct mounts_order mounts = {.intent = s->intent,
-                                  .secrets = s->run->secrets,
-                                  .user = who,
-                                  .data = s->data,
-                                  .bundle = s->run->dir,
-                                  .root = plan->root,
-                                  .content = writable_path(s, "content"),
-                                  .mem = s->mem,
-                                  .why = s->why,
-                                  .why_size = s->why_size};
-    int rc = files_begin_in_container(s->run->files, plan->root, who->uid, who->gid, s->why,
-                                      s->why_size);
+    struct mounts_options mounts = {.intent = s->intent,
+                                    .secrets = s->run->secrets,
+                                    .user = who,
+                                    .data = s->data,
+                                    .bundle = s->run->dir,
+                                    .root = plan->root,
+                                    .content = writable_path(s, "content"),
+                                    .mem = s->mem,
+                                    .why = s->why,
+                                    .why_size = s->why_size};
+    int rc = files_install_in_container(s->run->files, plan->root, who->uid, who->gid, s->why,
+                                        s->why_size);
     if (rc == 0)
         rc = mounts_prepare(&mounts, &plan->mounts, &plan->mounts_n);
     if (rc == 0)
@@ -229,7 +230,7 @@ static int prepare_host_side(const struct start *s, struct container_plan *plan)
     if (rc == 0)
         rc = secrets_put_files(s->run->secrets, who->uid, who->gid, s->why, s->why_size);
     if (rc == 0 && !spec->privileged && !spec->unconfined)
-        rc = fetch_seccomp(&plan->seccomp, &s->order,
+        rc = fetch_seccomp(&plan->seccomp, &s->fetch,
                            container_capabilities(spec, plan->netns != NULL), s->mem, s->why,
                            s->why_size);
     return rc;
@@ -272,11 +273,11 @@ static int write_config(const struct start *s)
     if (rc != 0)
         return rc;
     if (confine_runc_path(cgroup, "", s->id) != 0)
-        return fail_start(s, CHILD_HOST, "this host has no cgroups for the container");
-    container_config(&text, &plan);
+        return fail_start(s, CHILD_HOST_ERROR, "this host has no cgroups for the container");
+    container_write_config(&text, &plan);
     rc = rundir_write(s->run->dir, "config.json", buf_bytes(&text), /* sync= */ false);
     buf_deinit(&text);
-    return rc != 0 ? fail_start(s, CHILD_HOST, "cannot write its configuration") : 0;
+    return rc != 0 ? fail_start(s, CHILD_HOST_ERROR, "cannot write its configuration") : 0;
 }
 
 /* ---- its standard streams ---- */
@@ -313,14 +314,14 @@ static int open_pipes(struct start *s)
 static int open_streams(struct start *s)
 {
     if ((s->intent->container.tty ? open_terminal(s) : open_pipes(s)) != 0)
-        return fail_start(s, CHILD_HOST, "cannot open its standard streams");
+        return fail_start(s, CHILD_HOST_ERROR, "cannot open its standard streams");
     return 0;
 }
 
 static int attach_streams(struct start *s)
 {
     int fds[3];
-    s->run->attached = attach_await(s->run->dir, &s->order, fds, s->why, s->why_size);
+    s->run->attached = attach_await(s->run->dir, &s->fetch, fds, s->why, s->why_size);
     if (s->run->attached < 0)
         return CHILD_INVALID;
     s->input = fds[0];
@@ -350,9 +351,9 @@ static int open_control_socket(struct start *s)
              listen(s->listener, 64) != 0 ||
              connect(s->run->control, (struct sockaddr *)&at, sizeof at) != 0;
     if (rc != 0)
-        fail_start(s, CHILD_HOST, "cannot create its socket");
+        fail_start(s, CHILD_HOST_ERROR, "cannot create its socket");
     close(dir);
-    return rc != 0 ? CHILD_HOST : 0;
+    return rc != 0 ? CHILD_HOST_ERROR : 0;
 }
 
 /* runc quotes the source and options of a failed mount, and those of a network file system may contain a password. */
@@ -386,7 +387,7 @@ static int report_runc_error(const struct start *s)
     snprintf(s->why, s->why_size, "runc: %s",
              line[0] != '\0' ? redact_mount_error(s, logfmt_message(line))
                              : "exited without a message");
-    return CHILD_HOST;
+    return CHILD_HOST_ERROR;
 }
 
 static int run_runc(const struct start *s, pid_t *ret_pid)
@@ -407,11 +408,11 @@ static int run_runc(const struct start *s, pid_t *ret_pid)
                     (char *)dir,
                     s->id,
                     NULL};
-    int status = tool_wait(
+    int status = tool_run_and_wait(
         argv, (int[]){s->input, s->output, s->errors >= 0 ? s->errors : s->output, s->listener}, 4);
     if (status == TOOL_ABSENT) {
         snprintf(s->why, s->why_size, "this host cannot run containers: it has no runc");
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     }
     *ret_pid = atoi(arena_str(s->mem, rundir_read(dir, "pid", s->mem)));
     return status == 0 && *ret_pid > 0 ? 0 : report_runc_error(s);
@@ -448,7 +449,7 @@ static int set_up_container(struct start *s)
         rc = network_confine(s->intent, /* process= */ NULL, s->run->pid, s->why, s->why_size);
     if (rc == 0 && spec->listens_n > 0 &&
         portmap_attach(s->run->pid, spec->listens, spec->listens_n, s->why, s->why_size) != 0)
-        rc = CHILD_HOST;
+        rc = CHILD_HOST_ERROR;
     return rc;
 }
 
@@ -468,7 +469,7 @@ int container_create(struct container_run *c, const char *dir, const struct run_
     umask(022);
     if (geteuid() != 0) {
         snprintf(why, why_size, "this host cannot run containers: kithd does not run as root");
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     }
     /* DATA/run/INSTANCE */
     char *name = strrchr(s.data, '/');
@@ -477,13 +478,13 @@ int container_create(struct container_run *c, const char *dir, const struct run_
     *strrchr(s.data, '/') = '\0';
     c->control = c->input = c->output.out = c->output.err = c->attached = -1;
     c->direct = container_is_direct(&intent->container);
-    s.order = (struct fetch_order){.store = arena_printf(&c->mem, "%s/images", s.data),
-                                   .reference = image_reference_of(&intent->container, &c->mem),
-                                   .login = runsecrets_value(c->secrets, intent->container.login),
-                                   .max_bytes = intent->image_bytes,
-                                   .signals = signals,
-                                   .on_progress = on_progress};
-    int rc = fetch_image(&c->image, &s.order, &c->mem, why, why_size);
+    s.fetch = (struct fetch_options){.store = arena_printf(&c->mem, "%s/images", s.data),
+                                     .reference = image_reference_of(&intent->container, &c->mem),
+                                     .login = runsecrets_value(c->secrets, intent->container.login),
+                                     .max_bytes = intent->image_bytes,
+                                     .signals = signals,
+                                     .on_progress = on_progress};
+    int rc = fetch_image(&c->image, &s.fetch, &c->mem, why, why_size);
     if (rc != 0)
         return rc;
     snprintf(c->dir, sizeof c->dir, "%s/boxes/%s", s.data, s.id);

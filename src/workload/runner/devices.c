@@ -74,7 +74,7 @@ int devices_find(const struct container_spec *spec, const struct container_devic
         s.access = d->access.len > 0 ? arena_str(mem, d->access) : "rwm";
         if (!add_path(&s, path, d->at.len > 0 ? arena_str(mem, d->at) : path)) {
             snprintf(why, why_size, "this host has no device %s", path);
-            rc = CHILD_HOST;
+            rc = CHILD_HOST_ERROR;
         }
     }
     *ret_n = (uint32_t)(s.found.len / sizeof **ret);

@@ -52,7 +52,7 @@ int clean_run(const char *data)
 #define IDLE_CLASS    (3 << 13) /* IOPRIO_CLASS_IDLE of ioprio_set(2) */
 #define NICE_LOWEST   19
 
-static uint64_t counted; /* nftw() has no context argument */
+static uint64_t total_bytes; /* nftw() has no context argument */
 
 /* Each hard link counts for an equal part of the file's size. */
 static int add_file_size(const char *path, const struct stat *st, int type, struct FTW *at)
@@ -61,7 +61,7 @@ static int add_file_size(const char *path, const struct stat *st, int type, stru
     (void)at;
     if (type == FTW_NS || st->st_nlink == 0)
         return 0;
-    counted += (uint64_t)st->st_blocks * BLOCK / (S_ISDIR(st->st_mode) ? 1 : st->st_nlink);
+    total_bytes += (uint64_t)st->st_blocks * BLOCK / (S_ISDIR(st->st_mode) ? 1 : st->st_nlink);
     return 0;
 }
 
@@ -75,6 +75,6 @@ int measure_run(char **dirs)
     syscall(SYS_ioprio_set, /* IOPRIO_WHO_PROCESS */ 1, 0, IDLE_CLASS);
     for (; *dirs != NULL; dirs++)
         nftw(*dirs, add_file_size, OPEN_DIRS_MAX, FTW_PHYS | FTW_MOUNT);
-    printf("%" PRIu64 "\n", counted);
+    printf("%" PRIu64 "\n", total_bytes);
     return 0;
 }

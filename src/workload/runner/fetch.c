@@ -33,7 +33,7 @@ char *fetch_sibling_path(struct arena *mem, const char *program)
 }
 
 struct fetching {
-    int lines, signals;
+    int output_fd, signals;
     char line[STATUS_LINE_MAX]; /* the latest line */
     size_t len;
     bool line_complete, cancelled;
@@ -63,7 +63,7 @@ static void follow_output(struct fetching *f, pid_t pid)
     for (;;) {
         char text[512];
         struct signalfd_siginfo s;
-        struct pollfd fds[] = {{.fd = f->lines, .events = POLLIN},
+        struct pollfd fds[] = {{.fd = f->output_fd, .events = POLLIN},
                                {.fd = f->signals, .events = POLLIN}};
         /* No further output, so the line was progress. */
         if (poll(fds, 2, f->line_complete ? 200 : -1) == 0) {
@@ -77,7 +77,7 @@ static void follow_output(struct fetching *f, pid_t pid)
             kill(pid, SIGKILL);
             return;
         }
-        ssize_t got = fds[0].revents != 0 ? read(f->lines, text, sizeof text) : 1;
+        ssize_t got = fds[0].revents != 0 ? read(f->output_fd, text, sizeof text) : 1;
         if (got == 0 || (got < 0 && errno != EINTR))
             return;
         if (fds[0].revents != 0 && got > 0)
@@ -97,9 +97,9 @@ static int run_kith_image(char *const argv[], int signals, fetch_progress_fn *on
                               .death_signal = SIGKILL};
     int status = -1;
     pid_t pid;
-    if (spawn_piped(&pid, &f.lines, &plan) == 0) {
+    if (spawn_piped(&pid, &f.output_fd, &plan) == 0) {
         follow_output(&f, pid);
-        close(f.lines);
+        close(f.output_fd);
         status = spawn_wait(pid);
     }
     if (status == 0)
@@ -108,7 +108,8 @@ static int run_kith_image(char *const argv[], int signals, fetch_progress_fn *on
              f.cancelled      ? "cancelled while its image or artifact was being fetched"
              : f.line[0] != 0 ? f.line
                               : "kith-image exited without a message");
-    return WIFEXITED(status) && WEXITSTATUS(status) == CHILD_INVALID ? CHILD_INVALID : CHILD_HOST;
+    return WIFEXITED(status) && WEXITSTATUS(status) == CHILD_INVALID ? CHILD_INVALID
+                                                                     : CHILD_HOST_ERROR;
 }
 
 void fetch_confine(const struct run_intent *intent)
@@ -119,7 +120,7 @@ void fetch_confine(const struct run_intent *intent)
         setenv(IMAGES_MARK, mark, /* overwrite= */ 1);
 }
 
-int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *mem, char *why,
+int fetch_image(struct image *ret, const struct fetch_options *o, struct arena *mem, char *why,
                 size_t why_size)
 {
     char *const argv[] = {fetch_sibling_path(mem, "kith-image"), arena_printf(mem, "%s", o->store),
@@ -139,10 +140,10 @@ int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *me
             return rc;
     }
     snprintf(why, why_size, BYTES_FMT " was fetched, but is missing", BYTES_ARG(o->reference));
-    return CHILD_HOST;
+    return CHILD_HOST_ERROR;
 }
 
-int fetch_seccomp(struct bytes *ret, const struct fetch_order *o, uint64_t capabilities,
+int fetch_seccomp(struct bytes *ret, const struct fetch_options *o, uint64_t capabilities,
                   struct arena *mem, char *why, size_t why_size)
 {
     char name[IMAGES_SECCOMP_NAME_MAX];
@@ -157,5 +158,5 @@ int fetch_seccomp(struct bytes *ret, const struct fetch_order *o, uint64_t capab
     *ret = rundir_read(o->store, name, mem);
     if (rc == 0 && ret->len == 0)
         snprintf(why, why_size, "cannot read the seccomp filter %s/%s", o->store, name);
-    return ret->len > 0 ? 0 : CHILD_HOST;
+    return ret->len > 0 ? 0 : CHILD_HOST_ERROR;
 }

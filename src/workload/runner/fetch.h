@@ -12,7 +12,7 @@ void fetch_locate_self(void);
 /* Reports to kithd what a starting instance is waiting for. */
 typedef void fetch_progress_fn(const char *text);
 
-struct fetch_order {
+struct fetch_options {
     const char *store;
     struct bytes reference;
     struct bytes login; /* see core/wire/registry_login.h; empty: none */
@@ -26,11 +26,11 @@ void fetch_confine(const struct run_intent *intent);
 
 /* Fetches the image unless the store has it, and locks it against removal. *ret points into `mem`. Returns as
  * child_start(). */
-int fetch_image(struct image *ret, const struct fetch_order *o, struct arena *mem, char *why,
+int fetch_image(struct image *ret, const struct fetch_options *o, struct arena *mem, char *why,
                 size_t why_size);
 
 /* Gets the seccomp filter for a container with these capabilities, in `mem`. Returns as child_start(). */
-int fetch_seccomp(struct bytes *ret, const struct fetch_order *o, uint64_t capabilities,
+int fetch_seccomp(struct bytes *ret, const struct fetch_options *o, uint64_t capabilities,
                   struct arena *mem, char *why, size_t why_size);
 
 #endif

@@ -24,7 +24,7 @@ static int write_contents(const struct files *f, const struct file_spec *file, i
             return 1;
         at += written > 0 ? (size_t)written : 0;
     }
-    return fchown(fd, f->who.uid, f->who.gid) != 0 ||
+    return fchown(fd, f->owner.uid, f->owner.gid) != 0 ||
            fchmod(fd, file->mode != 0 ? file->mode : MODE) != 0;
 }
 
@@ -49,7 +49,7 @@ static int replace_file(const struct files *f, const struct file_spec *file, int
 static int install_file(const struct files *f, const struct file_spec *file, char *why,
                         size_t why_size)
 {
-    const struct beneath_owner owner = {f->who.uid, f->who.gid, PARENT_DIR_MODE};
+    const struct beneath_owner owner = {f->owner.uid, f->owner.gid, PARENT_DIR_MODE};
     char path[FILE_SPEC_PATH_MAX + 1];
     const char *name = NULL;
     snprintf(path, sizeof path, BYTES_FMT, BYTES_ARG(file->path));
@@ -60,7 +60,7 @@ static int install_file(const struct files *f, const struct file_spec *file, cha
                   : -1;
     int rc = parent < 0 || replace_file(f, file, parent, name) != 0;
     if (rc != 0) {
-        rc = child_is_host_error(errno) ? CHILD_HOST : CHILD_INVALID;
+        rc = child_is_host_error(errno) ? CHILD_HOST_ERROR : CHILD_INVALID;
         snprintf(why, why_size, "cannot write its file %s: %s", path, strerror(errno));
     }
     if (parent >= 0)
@@ -78,27 +78,27 @@ static int install_all_files(struct files *f, char *why, size_t why_size)
     return rc;
 }
 
-int files_begin(struct files *f, const struct run_intent *intent, char *why, size_t why_size)
+int files_install(struct files *f, const struct run_intent *intent, char *why, size_t why_size)
 {
     if (!runfiles_get(f->dir, &f->all, &f->mem))
         return 0;
     snprintf(f->base, sizeof f->base, "%s",
              pool_layout_follow(arena_str(&f->mem, intent->data_dir), &f->mem));
-    if (child_user_of(intent, &f->who, why, why_size) != 0)
+    if (child_find_intent_user(intent, &f->owner, why, why_size) != 0)
         return CHILD_INVALID;
-    int rc = child_make_directory(f->base, &f->who, why, why_size);
+    int rc = child_make_directory(f->base, &f->owner, why, why_size);
     return rc != 0 ? rc : install_all_files(f, why, why_size);
 }
 
-int files_begin_in_container(struct files *f, const char *root, uid_t uid, gid_t gid, char *why,
-                             size_t why_size)
+int files_install_in_container(struct files *f, const char *root, uid_t uid, gid_t gid, char *why,
+                               size_t why_size)
 {
     if (!runfiles_get(f->dir, &f->all, &f->mem))
         return 0;
     f->in_container = true;
     snprintf(f->base, sizeof f->base, "%s", root);
-    f->who.uid = uid;
-    f->who.gid = gid;
+    f->owner.uid = uid;
+    f->owner.gid = gid;
     return install_all_files(f, why, why_size);
 }
 
@@ -108,7 +108,7 @@ static bool is_unchanged(const struct files *f, uint32_t i, const struct file_sp
            bytes_equal(f->all.files[i].text, file->text);
 }
 
-uint32_t files_renew(struct files *f, char *why, size_t why_size)
+uint32_t files_update(struct files *f, char *why, size_t why_size)
 {
     struct arena mem = {0};
     struct run_files all;
@@ -127,7 +127,7 @@ uint32_t files_renew(struct files *f, char *why, size_t why_size)
     return changed;
 }
 
-void files_end(struct files *f)
+void files_deinit(struct files *f)
 {
     arena_deinit(&f->mem);
 }

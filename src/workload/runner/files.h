@@ -13,25 +13,25 @@
 
 #include <limits.h>
 
-struct files {             /* a zeroed struct has no files */
-    const char *dir;       /* the run directory */
-    char base[PATH_MAX];   /* directory that the paths are relative to */
-    bool in_container;     /* `base` is the root of a container */
-    struct child_user who; /* owner of the files */
-    struct run_files all;  /* as last read from the run directory; in mem */
+struct files {               /* a zeroed struct has no files */
+    const char *dir;         /* the run directory */
+    char base[PATH_MAX];     /* directory that the paths are relative to */
+    bool in_container;       /* `base` is the root of a container */
+    struct child_user owner; /* owner of the files */
+    struct run_files all;    /* as last read from the run directory; in mem */
     struct arena mem;
 };
 
 /* These write all files listed in the run directory f->dir, which the caller sets: into the process's data
  * directory, which is created if needed, or into a container. They return as child_start(). */
-int files_begin(struct files *f, const struct run_intent *intent, char *why, size_t why_size);
-int files_begin_in_container(struct files *f, const char *root, uid_t uid, gid_t gid, char *why,
-                             size_t why_size);
+int files_install(struct files *f, const struct run_intent *intent, char *why, size_t why_size);
+int files_install_in_container(struct files *f, const char *root, uid_t uid, gid_t gid, char *why,
+                               size_t why_size);
 
 /* Rewrites the files that have changed. Returns a bitmask of them, by index in f->all. A file that cannot be written
  * keeps its previous contents, and `why` has the last error. */
-uint32_t files_renew(struct files *f, char *why, size_t why_size);
+uint32_t files_update(struct files *f, char *why, size_t why_size);
 
-void files_end(struct files *f);
+void files_deinit(struct files *f);
 
 #endif

@@ -20,13 +20,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define LIFETIME_S    3
-#define EXPIRY_S      (LIFETIME_S + 2) /* the kernel looks for expired addresses once a second */
-#define UNHEALTHY_MAX 5                /* checks in a row */
-#define ANNOUNCEMENTS 5                /* initial ARP announcements, one per second */
-#define ANNOUNCE_S    30 /* interval of later announcements, for switches that missed those */
-#define HOOK_S        60
-#define CHECK_US      500000
+#define LIFETIME_S       3
+#define EXPIRY_S         (LIFETIME_S + 2) /* the kernel looks for expired addresses once a second */
+#define UNHEALTHY_MAX    5                /* checks in a row */
+#define ANNOUNCEMENTS    5                /* initial ARP announcements, one per second */
+#define ANNOUNCE_S       30 /* interval of later announcements, for switches that missed those */
+#define HOOK_TIMEOUT_S   60
+#define CHECK_TIMEOUT_US 500000
 
 struct floating {
     const char *text, *hook;
@@ -35,7 +35,7 @@ struct floating {
     size_t size;
     uint16_t port;
     unsigned link;
-    unsigned unhealthy;
+    unsigned failed_checks;
     struct netlink netlink;
     /* A marker file, created once the address is set up and removed when it is released. */
     char held_file[64];
@@ -71,7 +71,7 @@ static bool is_ingress_healthy(uint16_t port)
 {
     static const char request[] = "GET /.well-known/kith/health HTTP/1.0\r\nHost: kith\r\n\r\n";
     struct sockaddr_in to = {AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {0}};
-    struct timeval timeout = {.tv_usec = CHECK_US};
+    struct timeval timeout = {.tv_usec = CHECK_TIMEOUT_US};
     char response[sizeof("HTTP/1.1 200")] = "";
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
@@ -88,10 +88,10 @@ static bool is_ingress_healthy(uint16_t port)
 }
 
 /* Runs one health check. Returns false after UNHEALTHY_MAX consecutive failures. */
-static bool ingress_may_recover(struct floating *f)
+static bool check_ingress(struct floating *f)
 {
-    f->unhealthy = is_ingress_healthy(f->port) ? 0 : f->unhealthy + 1;
-    return f->unhealthy < UNHEALTHY_MAX ||
+    f->failed_checks = is_ingress_healthy(f->port) ? 0 : f->failed_checks + 1;
+    return f->failed_checks < UNHEALTHY_MAX ||
            print_failure("the ingress of this host is not healthy on port %u: see `kith ingress`",
                          f->port);
 }
@@ -107,7 +107,7 @@ static void on_route(void *arg, uint16_t type, struct bytes payload)
 {
     struct route *route = arg;
     struct rtmsg header;
-    struct bytes attributes = netlink_header(payload, &header, sizeof(header));
+    struct bytes attributes = netlink_read_header(payload, &header, sizeof(header));
 
     if (type != RTM_NEWROUTE)
         return;
@@ -180,13 +180,13 @@ static bool start_hook(const struct floating *f, pid_t *ret)
 
 /* Returns false if the hook has failed or timed out. Sets *hook to 0 once it has exited. kith-run kills a hook that
  * is left running. */
-static bool hook_may_succeed(const struct floating *f, pid_t *hook, unsigned seconds)
+static bool poll_hook(const struct floating *f, pid_t *hook, unsigned seconds)
 {
     int status;
 
     if (waitpid(*hook, &status, WNOHANG) != *hook)
-        return seconds < HOOK_S ||
-               print_failure("the hook %s has not exited after %d s", f->hook, HOOK_S);
+        return seconds < HOOK_TIMEOUT_S ||
+               print_failure("the hook %s has not exited after %d s", f->hook, HOOK_TIMEOUT_S);
     *hook = 0;
     return status == 0 || print_failure("the hook %s has failed", f->hook);
 }
@@ -208,7 +208,7 @@ static int hold_address(struct floating *f)
         if (!*f->hook && (seconds < ANNOUNCEMENTS || seconds % ANNOUNCE_S == 0))
             (void)arp_announce(f->link, f->address);
         if ((*f->hook && seconds == 0 && !start_hook(f, &hook)) ||
-            (hook && !hook_may_succeed(f, &hook, seconds)) || !ingress_may_recover(f))
+            (hook && !poll_hook(f, &hook, seconds)) || !check_ingress(f))
             return 1;
         if (!held && !hook) {
             held = true;
@@ -224,7 +224,7 @@ static int acquire_address(struct floating *f, const char *interface)
     kith_time expired_us = clock_now_us() + EXPIRY_S * KITH_SEC;
 
     do {
-        if (!ingress_may_recover(f))
+        if (!check_ingress(f))
             return 1;
         if (!pause_until(kith_time_min(clock_now_us() + KITH_SEC, expired_us)))
             return 0;

@@ -19,7 +19,7 @@ static bool was_killed(const char *dir, pid_t runner)
     struct arena mem = {0};
     struct run_state state;
     struct run_exit ended;
-    bool killed = !rundir_exit(dir, &ended) && rundir_state(dir, &state, &mem) &&
+    bool killed = !rundir_read_exit(dir, &ended) && rundir_read_state(dir, &state, &mem) &&
                   state.runner_pid == (uint32_t)runner;
 
     arena_deinit(&mem);

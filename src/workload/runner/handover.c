@@ -41,7 +41,7 @@ struct handover {
 /* Returns 0, or 1 with errno. */
 typedef int visitor(struct handover *h, int fd, const struct stat *st, const char *name);
 
-static bool is_left_alone(const struct handover *h, const struct stat *st)
+static bool should_skip(const struct handover *h, const struct stat *st)
 {
     return S_ISCHR(st->st_mode) || S_ISBLK(st->st_mode) ||
            (st->st_uid == 0 && h->top.st_uid != 0) ||
@@ -97,7 +97,7 @@ static int walk_entry(struct handover *h, int dir, const char *name, visitor *vi
     if (rc == 0 && st.st_dev == h->top.st_dev) {
         if (S_ISDIR(st.st_mode))
             rc = walk_tree(h, fd, visit, depth + 1);
-        if (rc == 0 && !is_left_alone(h, &st))
+        if (rc == 0 && !should_skip(h, &st))
             rc = visit(h, fd, &st, name);
     }
     int error = errno;
@@ -136,7 +136,7 @@ static int walk_tree(struct handover *h, int dir, visitor *visit, unsigned depth
     return rc;
 }
 
-static const char *name_with_outside_link(struct handover *h)
+static const char *find_outside_link(struct handover *h)
 {
     struct linked_file *file;
 
@@ -170,7 +170,7 @@ int handover_run(int dir, const char *name, uid_t uid, gid_t gid, char *why, siz
     if (rc == 0 && !needs_handover(&h))
         return 0;
     rc = rc || walk_tree(&h, dir, count_link, 0);
-    const char *shared = rc == 0 ? name_with_outside_link(&h) : NULL;
+    const char *shared = rc == 0 ? find_outside_link(&h) : NULL;
 
     if (shared) {
         snprintf(why, why_size,
@@ -182,7 +182,7 @@ int handover_run(int dir, const char *name, uid_t uid, gid_t gid, char *why, siz
         snprintf(why, why_size, "cannot give %s to user %u: %s", name, (unsigned)uid,
                  errno == EINVAL ? "the user namespace of this host does not map that id"
                                  : strerror(errno));
-        rc = CHILD_HOST;
+        rc = CHILD_HOST_ERROR;
     }
     arena_deinit(&h.mem);
     return rc;

@@ -3,8 +3,9 @@
 #include <signal.h>
 
 /* Runs the hook through `kith-run call`, which needs neither the instance's user nor its environment on the host. */
-static struct run_intent call_intent(const struct run_intent *intent, const struct hook_spec *hook,
-                                     const char *bundle, struct arena *mem)
+static struct run_intent make_call_intent(const struct run_intent *intent,
+                                          const struct hook_spec *hook, const char *bundle,
+                                          struct arena *mem)
 {
     struct bytes *argv = arena_array(mem, hook->argv_n + 3, sizeof *argv);
     argv[0] = bytes_str("/proc/self/exe");
@@ -19,19 +20,19 @@ static struct run_intent call_intent(const struct run_intent *intent, const stru
                                .open_files = intent->open_files};
 }
 
-struct run_intent hook_intent(const struct run_intent *intent, const struct hook_spec *hook,
-                              const char *bundle, struct arena *mem)
+struct run_intent hook_make_intent(const struct run_intent *intent, const struct hook_spec *hook,
+                                   const char *bundle, struct arena *mem)
 {
     struct run_intent other = *intent;
     if (bundle != NULL)
-        return call_intent(intent, hook, bundle, mem);
+        return make_call_intent(intent, hook, bundle, mem);
     other.argv = hook->argv;
     other.argv_n = hook->argv_n;
     return other;
 }
 
-bool hook_defers_signal(struct stop_hook *h, const struct run_intent *intent, const char *bundle,
-                        const struct confined *confined, int signal, char *why, size_t why_size)
+bool hook_intercept_signal(struct stop_hook *h, const struct run_intent *intent, const char *bundle,
+                           const struct confined *confined, int signal, char *why, size_t why_size)
 {
     const struct confined no_cgroups = {0}; /* the hook itself runs in the container's cgroups */
     struct arena mem = {0};
@@ -41,10 +42,10 @@ bool hook_defers_signal(struct stop_hook *h, const struct run_intent *intent, co
         return false;
     if (h->begun)
         return h->pid != 0;
-    struct run_intent program = hook_intent(intent, &intent->before_stop, bundle, &mem);
+    struct run_intent program = hook_make_intent(intent, &intent->before_stop, bundle, &mem);
     h->begun = true;
     h->signal = signal;
-    h->until_us = clock_now_us() + intent->before_stop.timeout_ms * KITH_MS;
+    h->deadline_us = clock_now_us() + intent->before_stop.timeout_ms * KITH_MS;
     int rc = child_start(&program, bundle != NULL ? &no_cgroups : confined, &h->pid, &h->pipes, why,
                          why_size);
     arena_deinit(&mem);
@@ -67,8 +68,8 @@ kith_time hook_tick(const struct stop_hook *h)
     if (h->pid == 0)
         return KITH_NEVER;
     kith_time now_us = clock_now_us();
-    if (now_us < h->until_us)
-        return h->until_us;
+    if (now_us < h->deadline_us)
+        return h->deadline_us;
     kill(-h->pid, SIGKILL);
     return now_us + STOPPER_RETRY_US;
 }

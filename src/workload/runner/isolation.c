@@ -32,11 +32,11 @@ static bool is_same_file(const char *a, const char *b)
 
 /* Bind-mounts a copy of /etc/FILE with one more line. Errors are ignored: a program that needs the line reports its
  * own. */
-static void add_line(const struct isolation *i, const char *file, const char *line,
+static void add_line(const struct isolation *iso, const char *file, const char *line,
                      struct arena *mem)
 {
     const char *path = arena_printf(mem, "/etc/%s", file);
-    const char *copy = arena_printf(mem, "%s/%s", i->dir, file);
+    const char *copy = arena_printf(mem, "%s/%s", iso->dir, file);
 
     if (is_same_file(path, copy))
         return;
@@ -44,20 +44,20 @@ static void add_line(const struct isolation *i, const char *file, const char *li
     const char *text = arena_printf(mem, BYTES_FMT "%s%s\n", BYTES_ARG(host),
                                     host.len && host.data[host.len - 1] != '\n' ? "\n" : "", line);
 
-    if (host.len && rundir_write(i->dir, file, bytes_str(text), /* sync= */ false) == 0 &&
+    if (host.len && rundir_write(iso->dir, file, bytes_str(text), /* sync= */ false) == 0 &&
         chmod(copy, 0644) == 0)
         (void)mount(copy, path, NULL, MS_BIND, NULL);
 }
 
-void isolation_renew(struct isolation *i)
+void isolation_remount(struct isolation *iso)
 {
     struct arena mem = {0};
 
-    add_line(i, "passwd",
-             arena_printf(&mem, "%s:x:%" PRIu32 ":%" PRIu32 "::%s:/bin/sh", i->name, i->id, i->id,
-                          strpbrk(i->home, ":\n") ? "/" : i->home),
+    add_line(iso, "passwd",
+             arena_printf(&mem, "%s:x:%" PRIu32 ":%" PRIu32 "::%s:/bin/sh", iso->name, iso->id,
+                          iso->id, strpbrk(iso->home, ":\n") ? "/" : iso->home),
              &mem);
-    add_line(i, "group", arena_printf(&mem, "%s:x:%" PRIu32 ":", i->name, i->id), &mem);
+    add_line(iso, "group", arena_printf(&mem, "%s:x:%" PRIu32 ":", iso->name, iso->id), &mem);
     arena_deinit(&mem);
 }
 
@@ -82,22 +82,22 @@ int isolation_begin(struct isolation *ret, const struct run_intent *intent, cons
     if (!disable_devices(arena_printf(&ret->mem, "%s/../..", dir))) { /* DATA/run/INSTANCE */
         snprintf(why, why_size, "cannot mount the daemon's directory without devices: %s",
                  strerror(errno));
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     }
     /* A host that is itself a container may refuse a new /proc. */
     (void)mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, "hidepid=invisible");
     snprintf(ret->name, sizeof(ret->name), "svc-%.28s", arena_str(&ret->mem, intent->service));
     ret->home = arena_str(&ret->mem, intent->data_dir);
-    isolation_renew(ret);
+    isolation_remount(ret);
     ret->fd = open("/proc/self/mounts", O_RDONLY | O_CLOEXEC);
     return 0;
 }
 
-void isolation_end(struct isolation *i)
+void isolation_end(struct isolation *iso)
 {
-    if (i->fd >= 0)
-        close(i->fd);
-    arena_deinit(&i->mem);
+    if (iso->fd >= 0)
+        close(iso->fd);
+    arena_deinit(&iso->mem);
 }
 
 /* ---- checks and commands ---- */

@@ -31,9 +31,9 @@ int isolation_begin(struct isolation *ret, const struct run_intent *intent, cons
                     char *why, size_t why_size);
 
 /* The kernel drops a mount when the host replaces the file below it, as useradd does. This mounts it again. */
-void isolation_renew(struct isolation *i);
+void isolation_remount(struct isolation *iso);
 
-void isolation_end(struct isolation *i);
+void isolation_end(struct isolation *iso);
 
 /* For a check or a command: enters the namespace of the kith-run that RUNDIR_MOUNTS names, if any. False with errno. */
 bool isolation_join(void);

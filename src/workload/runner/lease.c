@@ -15,7 +15,7 @@ static bool set_timer(struct run_lease_watch *l, kith_time until_us)
     return timerfd_settime(l->fd, TFD_TIMER_ABSTIME, &at, NULL) == 0;
 }
 
-static bool wait_unlimited(struct run_lease_watch *l)
+static bool schedule_unlimited_poll(struct run_lease_watch *l)
 {
     l->unlimited = true;
     return set_timer(l, clock_boot_us() + RUN_LEASE_POLL);
@@ -27,7 +27,8 @@ bool run_lease_begin(struct run_lease_watch *l, kith_time until_us)
     if (until_us == 0)
         return true;
     l->fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
-    return l->fd >= 0 && (until_us == LEASE_UNLIMITED ? wait_unlimited(l) : set_timer(l, until_us));
+    return l->fd >= 0 &&
+           (until_us == LEASE_UNLIMITED ? schedule_unlimited_poll(l) : set_timer(l, until_us));
 }
 
 /* Returns the expiry that kithd last wrote, or 0. */
@@ -43,13 +44,14 @@ static kith_time read_expiry(const char *dir)
     return until_us;
 }
 
-enum run_lease_due run_lease_check(struct run_lease_watch *l, const char *dir, kith_time grace_us)
+enum run_lease_action run_lease_check(struct run_lease_watch *l, const char *dir,
+                                      kith_time grace_us)
 {
     kith_time now_us = clock_boot_us(), until_us = l->expired ? 0 : read_expiry(dir);
     if (now_us < l->until_us)
         return RUN_LEASE_NO_ACTION;
     if (until_us == LEASE_UNLIMITED || (l->unlimited && until_us == 0)) {
-        wait_unlimited(l);
+        schedule_unlimited_poll(l);
         return RUN_LEASE_NO_ACTION;
     }
     if (l->unlimited) /* the grace counts from the end of the lease, not from now */

@@ -22,12 +22,13 @@ struct run_lease_watch {
     bool unlimited;
 };
 
-enum run_lease_due { RUN_LEASE_NO_ACTION, RUN_LEASE_EXPIRED, RUN_LEASE_KILL };
+enum run_lease_action { RUN_LEASE_NO_ACTION, RUN_LEASE_EXPIRED, RUN_LEASE_KILL };
 
 /* until_us is 0 if no lease is needed. Returns false with errno if the timer cannot be set; the instance must not
  * start then. */
 bool run_lease_begin(struct run_lease_watch *l, kith_time until_us);
 /* Call when fd is readable. */
-enum run_lease_due run_lease_check(struct run_lease_watch *l, const char *dir, kith_time grace_us);
+enum run_lease_action run_lease_check(struct run_lease_watch *l, const char *dir,
+                                      kith_time grace_us);
 
 #endif

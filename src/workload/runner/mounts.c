@@ -22,23 +22,23 @@
 #define STAGING "mounts"
 
 struct preparation {
-    const struct mounts_order *order;
+    const struct mounts_options *opts;
     struct arena *mem;
     unsigned staged; /* entries on the staging tmpfs */
     /* The data directory of the instance's slot (replica position); -1 until a mount needs it. */
-    int slot;
+    int slot_fd;
 };
 
 static int fail_mount(const struct preparation *p, int rc, const char *what, const char *path)
 {
-    snprintf(p->order->why, p->order->why_size, "%s %s: %s", what, path, strerror(errno));
+    snprintf(p->opts->why, p->opts->why_size, "%s %s: %s", what, path, strerror(errno));
     return rc;
 }
 
 /* Returns a new path on the staging tmpfs, which is mounted on first use, or NULL with errno. */
 static char *new_staging_path(struct preparation *p)
 {
-    char *dir = arena_printf(p->mem, "%s/" STAGING, p->order->bundle);
+    char *dir = arena_printf(p->mem, "%s/" STAGING, p->opts->bundle);
     if (p->staged == 0 && (mkdir(dir, 0700) != 0 ||
                            mount("kith", dir, "tmpfs", MS_NOSUID | MS_NODEV, "mode=0700") != 0))
         return NULL;
@@ -60,7 +60,7 @@ static int pin_source(struct preparation *p, int fd, struct container_mount *m)
         (S_ISDIR(st.st_mode) ? mkdir(point, 0700) : mknod(point, S_IFREG | 0600, 0)) != 0 ||
         mount(arena_printf(p->mem, "/proc/self/fd/%d", fd), point, NULL, MS_BIND | MS_REC, NULL) !=
             0)
-        rc = fail_mount(p, CHILD_HOST, "cannot mount", arena_str(p->mem, m->at));
+        rc = fail_mount(p, CHILD_HOST_ERROR, "cannot mount", arena_str(p->mem, m->at));
     m->source = point;
     close(fd);
     return rc;
@@ -79,22 +79,22 @@ static int narrow_to_subpath(struct preparation *p, struct container_mount *m, s
 
 static int open_slot(struct preparation *p)
 {
-    const char *dir = arena_str(p->mem, p->order->intent->data_dir);
-    int rc = p->slot >= 0 ? 0 : child_make_root_directory(dir, p->order->why, p->order->why_size);
-    if (rc != 0 || p->slot >= 0)
+    const char *dir = arena_str(p->mem, p->opts->intent->data_dir);
+    int rc = p->slot_fd >= 0 ? 0 : child_make_root_directory(dir, p->opts->why, p->opts->why_size);
+    if (rc != 0 || p->slot_fd >= 0)
         return rc;
-    p->slot = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    return p->slot >= 0 ? 0 : fail_mount(p, CHILD_HOST, "cannot open", dir);
+    p->slot_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return p->slot_fd >= 0 ? 0 : fail_mount(p, CHILD_HOST_ERROR, "cannot open", dir);
 }
 
 static int fail_volume(const struct preparation *p, struct bytes at)
 {
     if (errno != ELOOP && errno != ENOTDIR)
-        return fail_mount(p, CHILD_HOST, "cannot open the volume for", arena_str(p->mem, at));
-    snprintf(p->order->why, p->order->why_size,
+        return fail_mount(p, CHILD_HOST_ERROR, "cannot open the volume for", arena_str(p->mem, at));
+    snprintf(p->opts->why, p->opts->why_size,
              "the volume for " BYTES_FMT " is behind a symbolic link or a file in " BYTES_FMT
              ": remove that, or mount another path",
-             BYTES_ARG(at), BYTES_ARG(p->order->intent->data_dir));
+             BYTES_ARG(at), BYTES_ARG(p->opts->intent->data_dir));
     return CHILD_INVALID;
 }
 
@@ -102,11 +102,11 @@ static int fail_volume(const struct preparation *p, struct bytes at)
 static int mount_volume(struct preparation *p, int files, bool shared, bool read_only,
                         struct container_mount *m)
 {
-    const struct container_user *who = p->order->user;
+    const struct container_user *who = p->opts->user;
     int rc = shared && (read_only || !own_user_is_dedicated(who->uid))
                  ? 0
-                 : handover_run(files, arena_str(p->mem, m->at), who->uid, who->gid, p->order->why,
-                                p->order->why_size);
+                 : handover_run(files, arena_str(p->mem, m->at), who->uid, who->gid, p->opts->why,
+                                p->opts->why_size);
     if (rc == 0)
         return pin_source(p, files, m);
     close(files);
@@ -123,8 +123,9 @@ static int use_volume(struct preparation *p, const struct mount_spec *spec, int 
                  : -1;
     int rc = files < 0 ? fail_volume(p, spec->at) : 0;
     if (rc == 0 && !spec->no_copy && !spec->subpath.len &&
-        volume_fill(dir, files, p->order->root, at) != 0) {
-        rc = fail_mount(p, CHILD_HOST, "cannot copy the image's files into the volume for", at);
+        volume_fill(dir, files, p->opts->root, at) != 0) {
+        rc = fail_mount(p, CHILD_HOST_ERROR, "cannot copy the image's files into the volume for",
+                        at);
         close(files);
     }
     if (rc == 0)
@@ -140,13 +141,13 @@ static int prepare_volume(struct preparation *p, const struct mount_spec *spec,
                           struct container_mount *m)
 {
     const char *dir =
-        procenv_data_dir(p->mem, p->order->data, bytes_str(VOLUMES_SERVICE), spec->volume);
+        procenv_data_dir(p->mem, p->opts->data, bytes_str(VOLUMES_SERVICE), spec->volume);
     errno = EINVAL;
     if (dir == NULL)
         return fail_mount(p, CHILD_INVALID, "no volume for", arena_str(p->mem, spec->at));
     if (access(arena_printf(p->mem, "%s/" STORAGE_VOLUME_FILES, dir), F_OK) != 0) {
         snprintf(
-            p->order->why, p->order->why_size,
+            p->opts->why, p->opts->why_size,
             "the volume for " BYTES_FMT
             " is missing from this host's disk (%s): restore it, or start without its data by `kith volume move --empty`",
             BYTES_ARG(spec->at), dir);
@@ -161,13 +162,14 @@ static int prepare_slot(struct preparation *p, const struct mount_spec *spec,
     /* The prefix keeps these apart from `data:` volumes, which are named by their mount points. */
     const char *name = arena_printf(p->mem, "@" BYTES_FMT, BYTES_ARG(spec->volume));
     errno = EINVAL;
-    int rc = volume_name_ok(spec->volume) ? open_slot(p)
-                                          : fail_mount(p, CHILD_INVALID, "cannot create", name);
+    int rc = volume_name_is_valid(spec->volume)
+                 ? open_slot(p)
+                 : fail_mount(p, CHILD_INVALID, "cannot create", name);
     if (rc != 0)
         return rc;
-    if (mkdirat(p->slot, name, 0700) != 0 && errno != EEXIST)
+    if (mkdirat(p->slot_fd, name, 0700) != 0 && errno != EEXIST)
         return fail_volume(p, spec->at);
-    int dir = beneath_open(p->slot, name, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
+    int dir = beneath_open(p->slot_fd, name, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
     if (dir >= 0 && mkdirat(dir, STORAGE_VOLUME_FILES, 0755) != 0 && errno != EEXIST) {
         rc = fail_volume(p, spec->at);
         close(dir);
@@ -183,13 +185,13 @@ static int prepare_path(struct preparation *p, const struct volume_spec *spec,
     *m = (struct container_mount){spec->at, "bind", arena_str(p->mem, spec->host),
                                   bind_options(spec->read_only)};
     if (spec->host.len > 0 && access(m->source, F_OK) != 0) {
-        snprintf(p->order->why, p->order->why_size, "this host has no %s", m->source);
-        return CHILD_HOST;
+        snprintf(p->opts->why, p->opts->why_size, "this host has no %s", m->source);
+        return CHILD_HOST_ERROR;
     }
     int rc = spec->host.len > 0 ? 0 : open_slot(p);
     if (rc != 0 || spec->host.len > 0)
         return rc;
-    int fd = volume_open_data(p->slot, p->order->root, arena_str(p->mem, spec->at), p->order->user,
+    int fd = volume_open_data(p->slot_fd, p->opts->root, arena_str(p->mem, spec->at), p->opts->user,
                               p->mem);
     return fd >= 0 ? mount_volume(p, fd, /* shared= */ false, spec->read_only, m)
                    : fail_volume(p, spec->at);
@@ -205,40 +207,40 @@ static int prepare_host(struct preparation *p, const struct mount_spec *spec,
     if (access(path, F_OK) == 0)
         return 0;
     if (spec->must_exist) {
-        snprintf(p->order->why, p->order->why_size, "this host has no %s", path);
-        return CHILD_HOST;
+        snprintf(p->opts->why, p->opts->why_size, "this host has no %s", path);
+        return CHILD_HOST_ERROR;
     }
-    if (tool_wait((char *[]){"mkdir", "-p", "--", path, NULL}, NULL, 0) == 0)
+    if (tool_run_and_wait((char *[]){"mkdir", "-p", "--", path, NULL}, NULL, 0) == 0)
         return 0;
     char *missing = arena_printf(p->mem, "%s", path);
     /* To get an errno, repeat the failed mkdir on the first missing component. */
     while (mkdir(missing, 0755) != 0 && errno == ENOENT && strrchr(missing, '/') > missing)
         *strrchr(missing, '/') = '\0';
-    return fail_mount(p, CHILD_HOST, "cannot create", path);
+    return fail_mount(p, CHILD_HOST_ERROR, "cannot create", path);
 }
 
 /* The files get the current time. The archive has no timestamps, so that its digest depends only on the contents. */
 static int unpack_content(struct preparation *p, const struct mount_spec *spec, char *dir)
 {
-    char *blob = storage_blob_path(p->mem, p->order->data, spec->content);
+    char *blob = storage_blob_path(p->mem, p->opts->data, spec->content);
     char *incoming = arena_printf(p->mem, "%s.new", dir);
     char *argv[] = {"tar",    "--extract", "--touch",     "--numeric-owner", "--force-local",
                     "--file", blob,        "--directory", incoming,          NULL};
-    if (!rundir_make(p->order->content, 0700))
-        return fail_mount(p, CHILD_HOST, "cannot create", p->order->content);
+    if (!rundir_make(p->opts->content, 0700))
+        return fail_mount(p, CHILD_HOST_ERROR, "cannot create", p->opts->content);
     if (access(incoming, F_OK) == 0)
-        tool_remove(incoming);
+        tool_remove_tree(incoming);
     if (access(blob, R_OK) != 0 || mkdir(incoming, 0755) != 0)
-        return fail_mount(p, CHILD_HOST, "cannot unpack", blob);
-    if (tool_wait(argv, NULL, 0) != 0) {
-        snprintf(p->order->why, p->order->why_size, "tar could not unpack the files for " BYTES_FMT,
+        return fail_mount(p, CHILD_HOST_ERROR, "cannot unpack", blob);
+    if (tool_run_and_wait(argv, NULL, 0) != 0) {
+        snprintf(p->opts->why, p->opts->why_size, "tar could not unpack the files for " BYTES_FMT,
                  BYTES_ARG(spec->at));
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     }
     /* A power loss must not leave a kept directory with empty files. */
     int fd = open(incoming, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int rc = fd < 0 || syncfs(fd) != 0 || rename(incoming, dir) != 0
-                 ? fail_mount(p, CHILD_HOST, "cannot unpack", blob)
+                 ? fail_mount(p, CHILD_HOST_ERROR, "cannot unpack", blob)
                  : 0;
     if (fd >= 0)
         close(fd);
@@ -248,8 +250,8 @@ static int unpack_content(struct preparation *p, const struct mount_spec *spec, 
 static int prepare_content(struct preparation *p, const struct mount_spec *spec,
                            struct container_mount *m)
 {
-    char *dir = arena_printf(p->mem, "%s/%td", p->order->content,
-                             spec - p->order->intent->container.mounts);
+    char *dir =
+        arena_printf(p->mem, "%s/%td", p->opts->content, spec - p->opts->intent->container.mounts);
     m->source = dir;
     return access(dir, F_OK) == 0 ? 0 : unpack_content(p, spec, dir);
 }
@@ -259,14 +261,15 @@ static int set_owner(const struct preparation *p, const struct mount_spec *spec,
 {
     if (((spec->uid || spec->gid) && chown(path, spec->uid, spec->gid) != 0) ||
         (spec->mode && chmod(path, spec->mode & 0777) != 0))
-        return fail_mount(p, CHILD_HOST, "cannot set the owner of", arena_str(p->mem, spec->at));
+        return fail_mount(p, CHILD_HOST_ERROR, "cannot set the owner of",
+                          arena_str(p->mem, spec->at));
     return 0;
 }
 
 static int prepare_secret(struct preparation *p, const struct mount_spec *spec,
                           struct container_mount *m)
 {
-    const struct run_secrets *all = p->order->secrets;
+    const struct run_secrets *all = p->opts->secrets;
     const struct run_secret *secret = NULL;
     for (uint32_t i = 0; i < all->secrets_n; i++)
         if (bytes_equal(all->secrets[i].use.name, spec->secret))
@@ -274,10 +277,10 @@ static int prepare_secret(struct preparation *p, const struct mount_spec *spec,
     errno = ENOKEY;
     char *path = secret != NULL ? new_staging_path(p) : NULL;
     if (path == NULL ||
-        rundir_write(arena_printf(p->mem, "%s/" STAGING, p->order->bundle), strrchr(path, '/') + 1,
+        rundir_write(arena_printf(p->mem, "%s/" STAGING, p->opts->bundle), strrchr(path, '/') + 1,
                      secret->value, /* sync= */ false) != 0 ||
         chmod(path, 0444) != 0)
-        return fail_mount(p, CHILD_HOST, "cannot provide the secret",
+        return fail_mount(p, CHILD_HOST_ERROR, "cannot provide the secret",
                           arena_str(p->mem, spec->secret));
     m->source = path;
     m->options = "bind,ro,nosuid,nodev";
@@ -326,13 +329,13 @@ static int prepare_mount(struct preparation *p, const struct mount_spec *spec,
 static int prepare_hostname(struct preparation *p, struct container_mount *m)
 {
     struct bytes line = bytes_str(
-        arena_printf(p->mem, BYTES_FMT "\n", BYTES_ARG(p->order->intent->container.hostname)));
-    const char *dir = arena_printf(p->mem, "%s/" CONTAINER_ETC, p->order->bundle);
+        arena_printf(p->mem, BYTES_FMT "\n", BYTES_ARG(p->opts->intent->container.hostname)));
+    const char *dir = arena_printf(p->mem, "%s/" CONTAINER_ETC, p->opts->bundle);
     *m = (struct container_mount){bytes_str("/etc/hostname"), "bind",
                                   arena_printf(p->mem, "%s/hostname", dir),
-                                  p->order->intent->container.read_only ? "bind,ro" : "bind"};
+                                  p->opts->intent->container.read_only ? "bind,ro" : "bind"};
     if (rundir_write(dir, "hostname", line, /* sync= */ false) != 0 || chmod(m->source, 0644) != 0)
-        return fail_mount(p, CHILD_HOST, "cannot write", m->source);
+        return fail_mount(p, CHILD_HOST_ERROR, "cannot write", m->source);
     return 0;
 }
 
@@ -350,11 +353,11 @@ static void sort_outer_first(struct container_mount *all, uint32_t n)
     }
 }
 
-int mounts_prepare(const struct mounts_order *o, const struct container_mount **ret,
+int mounts_prepare(const struct mounts_options *o, const struct container_mount **ret,
                    uint32_t *ret_n)
 {
     const struct container_spec *spec = &o->intent->container;
-    struct preparation p = {.order = o, .mem = o->mem, .slot = -1};
+    struct preparation p = {.opts = o, .mem = o->mem, .slot_fd = -1};
     struct container_mount *all =
         arena_array(o->mem, 1 + spec->volumes_n + spec->mounts_n, sizeof *all);
     uint32_t order[CONTAINER_SPEC_VOLUMES_MAX_ITEMS], n = 0;
@@ -365,8 +368,8 @@ int mounts_prepare(const struct mounts_order *o, const struct container_mount **
         rc = prepare_path(&p, &spec->volumes[order[i]], &all[n++]);
     for (uint32_t i = 0; rc == 0 && i < spec->mounts_n; i++)
         rc = prepare_mount(&p, &spec->mounts[i], &all[n++]);
-    if (p.slot >= 0)
-        close(p.slot);
+    if (p.slot_fd >= 0)
+        close(p.slot_fd);
     sort_outer_first(all, n);
     *ret = all;
     *ret_n = n;

@@ -11,7 +11,7 @@
  */
 #include "workload/runtime/container.h"
 
-struct mounts_order {
+struct mounts_options {
     const struct run_intent *intent; /* mount_spec.volume has the id of a named volume */
     const struct run_secrets *secrets;
     const struct container_user *user;
@@ -25,7 +25,7 @@ struct mounts_order {
 };
 
 /* The caller must be in its own mount namespace. The list is allocated in o->mem. Returns as child_start(). */
-int mounts_prepare(const struct mounts_order *o, const struct container_mount **ret,
+int mounts_prepare(const struct mounts_options *o, const struct container_mount **ret,
                    uint32_t *ret_n);
 
 /* Unmounts what mounts_prepare() mounted, before the container's directory is removed. */

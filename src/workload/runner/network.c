@@ -19,7 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define INSIDE "eth0"
+#define CONTAINER_LINK "eth0"
 
 static int open_namespace(void)
 {
@@ -27,7 +27,8 @@ static int open_namespace(void)
 }
 
 /* The inner end is created directly in the namespace, because moving a link is slow. */
-static int add_pair(struct netlink *n, const char *name, const struct network_start *net, int netns)
+static int add_veth_pair(struct netlink *n, const char *name, const struct network_start *net,
+                         int netns)
 {
     netdev_begin(n, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, name);
     netlink_put_u32(n, IFLA_GROUP, net->group);
@@ -38,7 +39,7 @@ static int add_pair(struct netlink *n, const char *name, const struct network_st
     size_t data = netlink_nest(n, IFLA_INFO_DATA), peer = netlink_nest(n, VETH_INFO_PEER);
 
     buf_append(&n->request, &(struct ifinfomsg){0}, sizeof(struct ifinfomsg));
-    netlink_put_str(n, IFLA_IFNAME, INSIDE);
+    netlink_put_str(n, IFLA_IFNAME, CONTAINER_LINK);
     netlink_put_u32(n, IFLA_MTU, net->mtu);
     netlink_put_u32(n, IFLA_NET_NS_FD, (uint32_t)netns);
     netlink_nest_end(n, peer);
@@ -47,7 +48,7 @@ static int add_pair(struct netlink *n, const char *name, const struct network_st
     return netlink_call(n, /* visit= */ NULL, /* arg= */ NULL);
 }
 
-static int set_up_outside(const struct network_start *net, int netns)
+static int set_up_host_end(const struct network_start *net, int netns)
 {
     char name[sizeof NETDEV_VETH "01234567"];
     struct netlink n;
@@ -55,10 +56,10 @@ static int set_up_outside(const struct network_start *net, int netns)
 
     snprintf(name, sizeof name, NETDEV_VETH "%08x", net->address);
     if (!error)
-        error = add_pair(&n, name, net, netns);
+        error = add_veth_pair(&n, name, net, netns);
     /* Unsent data can keep alive the namespace and veth pair of the previous container with this address. */
     if (error == EEXIST && !(error = netdev_delete(&n, name)))
-        error = add_pair(&n, name, net, netns);
+        error = add_veth_pair(&n, name, net, netns);
     if (!error)
         error = netdev_prepare(name);
     if (!error)
@@ -69,22 +70,22 @@ static int set_up_outside(const struct network_start *net, int netns)
     return error;
 }
 
-static int set_up_inside(const struct network_start *net)
+static int set_up_container_end(const struct network_start *net)
 {
-    struct netdev_route out = {.link = INSIDE, .gateway = block_gateway(net->address)};
+    struct netdev_route out = {.link = CONTAINER_LINK, .gateway = block_gateway(net->address)};
     struct netlink n;
     int error = netlink_open(&n, NETLINK_ROUTE, /* groups= */ 0);
 
     if (!error)
         error = netdev_up(&n, "lo", /* mtu= */ 0);
     if (!error && net->address) {
-        (void)netdev_sysctl("1", "ipv6/conf/" INSIDE "/disable_ipv6");
-        error = netdev_up(&n, INSIDE, /* mtu= */ 0);
+        (void)netdev_sysctl("1", "ipv6/conf/" CONTAINER_LINK "/disable_ipv6");
+        error = netdev_up(&n, CONTAINER_LINK, /* mtu= */ 0);
     }
     if (!error && net->address)
-        error = netdev_add_address(&n, INSIDE, net->address, net->address);
+        error = netdev_add_address(&n, CONTAINER_LINK, net->address, net->address);
     if (!error && net->address)
-        error = netdev_route(&n, &out, /* add= */ true);
+        error = netdev_change_route(&n, &out, /* add= */ true);
     netlink_close(&n);
     return error;
 }
@@ -98,9 +99,9 @@ static int create_namespace(const struct network_start *net, int *ret_fd)
         setns(host, CLONE_NEWNET) != 0)
         error = errno;
     if (!error && net->address)
-        error = set_up_outside(net, *ret_fd);
+        error = set_up_host_end(net, *ret_fd);
     if (!error)
-        error = setns(*ret_fd, CLONE_NEWNET) != 0 ? errno : set_up_inside(net);
+        error = setns(*ret_fd, CLONE_NEWNET) != 0 ? errno : set_up_container_end(net);
     if (host >= 0 && setns(host, CLONE_NEWNET) != 0 && !error)
         error = errno;
     if (host >= 0)
@@ -113,7 +114,8 @@ static int open_shared_namespace(const struct network_start *net, const char *da
 {
     struct run_state owner;
 
-    if (!rundir_state(arena_printf(mem, "%s/run/%s", data, ulid_text(&net->joined).s), &owner, mem))
+    if (!rundir_read_state(arena_printf(mem, "%s/run/%s", data, ulid_text(&net->joined).s), &owner,
+                           mem))
         return ESRCH;
     *ret_fd = open(arena_printf(mem, "/proc/%u/ns/net", owner.pid), O_RDONLY | O_CLOEXEC);
     /* Checked afterwards, because the pid may belong to another process by now. */
@@ -125,9 +127,9 @@ static int write_resolv_conf(struct container_network *ret, const struct network
 {
     struct buf host = {0}, text = {0};
 
-    if (!resolv_conf_is_own(net)) {
+    if (!resolv_conf_is_custom(net)) {
         ret->resolv_conf = arena_printf(mem, "%s/" RESOLV_CONF_COPY, data);
-        return resolv_conf_follow(data, /* create= */ true);
+        return resolv_conf_update_copy(data, /* create= */ true);
     }
     dir = arena_printf(mem, "%s/" CONTAINER_ETC, dir);
     ret->resolv_conf = arena_printf(mem, "%s/resolv.conf", dir);
@@ -164,7 +166,7 @@ int network_open(struct container_network *ret, const struct run_intent *intent,
         snprintf(why, why_size, "cannot %s: %s", what, strerror(error));
         if (ret->fd >= 0)
             close(ret->fd);
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     }
     if (ret->fd >= 0)
         ret->netns = arena_printf(mem, "/proc/%d/fd/%d", (int)getpid(), ret->fd);
@@ -195,5 +197,5 @@ int network_confine(const struct run_intent *intent, struct confined *process, p
         why, why_size,
         "this host cannot keep it out of the private networks of other stacks; mount cgroup2 and "
         "allow BPF, or give it a private network");
-    return CHILD_HOST;
+    return CHILD_HOST_ERROR;
 }

@@ -19,7 +19,8 @@ struct container_network {
     bool owns_resolv_conf;
 };
 
-/* `data` is kithd's data directory, and `dir` the container's. Returns 0, or CHILD_HOST with the reason in `why`. */
+/* `data` is kithd's data directory, and `dir` the container's. Returns 0, or CHILD_HOST_ERROR with the reason in
+ * `why`. */
 int network_open(struct container_network *ret, const struct run_intent *intent, const char *data,
                  const char *dir, struct arena *mem, char *why, size_t why_size);
 /* Call once runc has joined the namespace, or has failed. Accepts a zeroed struct. */

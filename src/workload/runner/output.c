@@ -10,9 +10,10 @@
 #include <unistd.h>
 
 #define CHUNK_BYTES  (64 << 10)
-#define DRAIN_CHUNKS 256       /* a process outside of the instance may keep writing to a pipe */
-#define OWN_SIZE     (4 << 20) /* the retention for a process of the daemon itself, such as HAProxy */
-#define STDIO_BYTES  1024      /* the smallest output buffer of a C library */
+#define DRAIN_CHUNKS 256 /* a process outside of the instance may keep writing to a pipe */
+#define BUILTIN_LOG_BYTES                                                                          \
+    (4 << 20)            /* the retention for a process of the daemon itself, such as HAProxy */
+#define STDIO_BYTES 1024 /* the smallest output buffer of a C library */
 /* Waking up for every line would cost more than printing it. So after a burst of small reads, pause to let the pipes
  * fill. The pause is too short for a program to fill a pipe line by line. */
 #define SMALL_READ  (8 << 10)
@@ -30,8 +31,8 @@ static struct logs_spec read_retention(const char *dir)
     struct arena mem = {0};
     struct run_source source;
 
-    if (!rundir_source(dir, &source, &mem))
-        source.logs.size_bytes = OWN_SIZE;
+    if (!rundir_read_source(dir, &source, &mem))
+        source.logs.size_bytes = BUILTIN_LOG_BYTES;
     arena_deinit(&mem);
     return source.logs;
 }
@@ -55,10 +56,10 @@ void output_reload_retention(struct output *o)
 
 /* ---- pipes ---- */
 
-static void write_held(struct output *o, struct output_pipe *p)
+static void flush_partial(struct output *o, struct output_pipe *p)
 {
-    outlog_write(o->log, p->stream, buf_bytes(&p->held), wall_ms());
-    buf_reset(&p->held);
+    outlog_write(o->log, p->stream, buf_bytes(&p->partial), wall_ms());
+    buf_reset(&p->partial);
 }
 
 /* EPOLLONESHOT, because a level-triggered descriptor would keep its old position in the ready list. */
@@ -70,8 +71,8 @@ static void watch_pipe(const struct output *o, struct output_pipe *p, int operat
 
 static void close_pipe(struct output *o, struct output_pipe *p)
 {
-    write_held(o, p);
-    buf_deinit(&p->held);
+    flush_partial(o, p);
+    buf_deinit(&p->partial);
     epoll_ctl(o->epoll_fd, EPOLL_CTL_DEL, p->fd, NULL);
     close(p->fd);
     p->open = false;
@@ -82,15 +83,15 @@ static void handle_chunk(struct output *o, struct output_pipe *p, struct bytes c
     const uint8_t *newline = memrchr(chunk.data, '\n', chunk.len);
     size_t lines = newline ? (size_t)(newline - chunk.data) + 1 : 0;
 
-    if (lines > 0 || p->held.len + chunk.len > CHUNK_BYTES) {
-        write_held(o, p);
+    if (lines > 0 || p->partial.len + chunk.len > CHUNK_BYTES) {
+        flush_partial(o, p);
         outlog_write(o->log, p->stream, bytes_of(chunk.data, lines), wall_ms());
     }
     if (chunk.len >= STDIO_BYTES)
-        p->held_until_us = KITH_NEVER;
-    else if (p->held.len == 0 || p->held_until_us == KITH_NEVER)
-        p->held_until_us = clock_now_us() + OUTPUT_HOLD_US;
-    buf_append(&p->held, chunk.data + lines, chunk.len - lines);
+        p->flush_at_us = KITH_NEVER;
+    else if (p->partial.len == 0 || p->flush_at_us == KITH_NEVER)
+        p->flush_at_us = clock_now_us() + OUTPUT_HOLD_US;
+    buf_append(&p->partial, chunk.data + lines, chunk.len - lines);
 }
 
 /* Returns how many bytes it read. */
@@ -116,8 +117,8 @@ static void add_pipe(struct output *o, int fd, enum log_stream stream)
         p++;
     if (p->open) { /* all slots are in use: evict the pipe of an earlier hook's leftover process */
         (void)read_pipe(o, p);
-        output_note(o, "warning",
-                    "too many hooks have left processes behind: closing the output of one");
+        output_write_note(o, "warning",
+                          "too many hooks have left processes behind: closing the output of one");
     }
     if (p->open)
         close_pipe(o, p);
@@ -149,8 +150,8 @@ kith_time output_deadline(const struct output *o)
                               clock_now_us() +
                                   kith_time_min(due_ms - wall_ms(), KITH_HOUR / KITH_MS) * KITH_MS);
     for (const struct output_pipe *p = o->pipes; p < o->pipes + OUTPUT_PIPES; p++) {
-        if (p->held.len > 0)
-            at_us = kith_time_min(at_us, p->held_until_us);
+        if (p->partial.len > 0)
+            at_us = kith_time_min(at_us, p->flush_at_us);
     }
     return at_us;
 }
@@ -184,7 +185,7 @@ static void throttle_reads(struct output *o, size_t got, kith_time now_us)
         o->paused_until_us = now_us + PAUSE_US;
 }
 
-void output_turn(struct output *o)
+void output_process(struct output *o)
 {
     size_t got = read_ready(o);
     kith_time now_us = clock_now_us();
@@ -193,8 +194,8 @@ void output_turn(struct output *o)
         o->small_reads = 0;
     throttle_reads(o, got, now_us);
     for (struct output_pipe *p = o->pipes; p < o->pipes + OUTPUT_PIPES; p++) {
-        if (p->held.len > 0 && now_us >= p->held_until_us)
-            write_held(o, p);
+        if (p->partial.len > 0 && now_us >= p->flush_at_us)
+            flush_partial(o, p);
     }
     if (wall_ms() >= outlog_due_ms(o->log))
         outlog_expire(o->log, wall_ms());
@@ -205,10 +206,10 @@ void output_drain(struct output *o)
     for (int i = 0; i < DRAIN_CHUNKS && read_ready(o) > 0; i++)
         ;
     for (struct output_pipe *p = o->pipes; p < o->pipes + OUTPUT_PIPES; p++)
-        write_held(o, p);
+        flush_partial(o, p);
 }
 
-void output_note(struct output *o, const char *what, const char *why)
+void output_write_note(struct output *o, const char *what, const char *why)
 {
     char line[RUNDIR_REPORT_MAX];
     int len = snprintf(line, sizeof(line), "kith-run: %s: %s\n", what, why);

@@ -22,8 +22,8 @@ struct output_pipe {
     bool open;
     int fd;
     enum log_stream stream;
-    struct buf held;
-    kith_time held_until_us;
+    struct buf partial;
+    kith_time flush_at_us;
 };
 
 struct output {
@@ -44,16 +44,16 @@ void output_close(struct output *o);
 /* Takes the descriptors over, and sets them to -1. */
 void output_add(struct output *o, struct output_pipes *pipes);
 
-/* Call output_turn() when this descriptor is readable, and at the deadline. -1: only at the deadline. */
+/* Call output_process() when this descriptor is readable, and at the deadline. -1: only at the deadline. */
 int output_fd(const struct output *o);
 kith_time output_deadline(const struct output *o);
-void output_turn(struct output *o);
+void output_process(struct output *o);
 
 /* Writes all that the pipes have now, including unfinished lines. */
 void output_drain(struct output *o);
 
 /* Adds a message of kith-run. */
-void output_note(struct output *o, const char *what, const char *why);
+void output_write_note(struct output *o, const char *what, const char *why);
 
 /* Reads the retention from the run directory again. */
 void output_reload_retention(struct output *o);

@@ -18,7 +18,7 @@
 
 struct probe_run {
     struct run_intent intent;
-    struct fetch_order order;
+    struct fetch_options fetch;
     struct arena mem;
     char why[RUNDIR_REPORT_MAX];
 };
@@ -26,7 +26,7 @@ struct probe_run {
 static int report_missing(struct probe_run *p, const char *what)
 {
     snprintf(p->why, sizeof p->why, "this host has no %s", what);
-    return CHILD_HOST;
+    return CHILD_HOST_ERROR;
 }
 
 static bool is_program(struct probe_run *p, const char *name)
@@ -43,12 +43,12 @@ static bool is_program(struct probe_run *p, const char *name)
 static int fetch_reference(struct probe_run *p, struct bytes reference)
 {
     struct image image;
-    p->order.reference = reference;
-    p->order.login = p->intent.login;
-    return fetch_image(&image, &p->order, &p->mem, p->why, sizeof p->why);
+    p->fetch.reference = reference;
+    p->fetch.login = p->intent.login;
+    return fetch_image(&image, &p->fetch, &p->mem, p->why, sizeof p->why);
 }
 
-static int need_path(struct probe_run *p, struct bytes path)
+static int require_path(struct probe_run *p, struct bytes path)
 {
     const char *text = arena_str(&p->mem, path);
     return path.len == 0 || access(text, F_OK) == 0 ? 0 : report_missing(p, text);
@@ -63,10 +63,10 @@ static int probe_container(struct probe_run *p)
              : is_program(p, "runc") ? 0
                                      : report_missing(p, "runc");
     for (uint32_t i = 0; rc == 0 && i < spec->volumes_n; i++)
-        rc = need_path(p, spec->volumes[i].host);
+        rc = require_path(p, spec->volumes[i].host);
     for (uint32_t i = 0; rc == 0 && i < spec->mounts_n; i++)
         if (spec->mounts[i].kind == MOUNT_KIND_HOST && spec->mounts[i].must_exist)
-            rc = need_path(p, spec->mounts[i].host);
+            rc = require_path(p, spec->mounts[i].host);
     if (rc == 0)
         rc = devices_find(spec, &plan.devices, &plan.devices_n, &p->mem, p->why, sizeof p->why);
     if (rc == 0)
@@ -78,9 +78,9 @@ static int probe_program(struct probe_run *p)
 {
     struct child_user who;
     const char *program = p->intent.argv_n > 0 ? arena_str(&p->mem, p->intent.argv[0]) : "";
-    struct bytes artifact = procenv_artifact(&p->mem, &p->intent.artifact);
-    if (child_user_of(&p->intent, &who, p->why, sizeof p->why) != 0)
-        return CHILD_HOST;
+    struct bytes artifact = procenv_artifact_ref(&p->mem, &p->intent.artifact);
+    if (child_find_intent_user(&p->intent, &who, p->why, sizeof p->why) != 0)
+        return CHILD_HOST_ERROR;
     /* The location of any other program depends on the instance's environment and data. */
     if (program[0] == '/' && strstr(program, "${") == NULL && !is_program(p, program))
         return report_missing(p, program);
@@ -121,11 +121,11 @@ static bool read_intent(struct probe_run *p)
 int probe_run(const char *data, const char *image_bytes)
 {
     struct probe_run p = {.why = "kith-run probe was given no instance description"};
-    p.order = (struct fetch_order){.store = arena_printf(&p.mem, "%s/images", data),
-                                   .max_bytes = strtoull(image_bytes, NULL, 10),
-                                   .signals = -1,
-                                   .on_progress = ignore_progress};
-    int rc = read_intent(&p) ? probe_mark(&p) : CHILD_HOST;
+    p.fetch = (struct fetch_options){.store = arena_printf(&p.mem, "%s/images", data),
+                                     .max_bytes = strtoull(image_bytes, NULL, 10),
+                                     .signals = -1,
+                                     .on_progress = ignore_progress};
+    int rc = read_intent(&p) ? probe_mark(&p) : CHILD_HOST_ERROR;
     if (rc == 0)
         rc = p.intent.container.image.len > 0 ? probe_container(&p) : probe_program(&p);
     if (rc != 0)

@@ -27,7 +27,7 @@ void reload_notify(struct reload *r, const struct files *f, uint32_t changed, pi
             kill(first, file->signal);
         sent_signals |= UINT64_C(1) << (file->signal & 63);
         if (file->command.argv_n > 0)
-            r->due |= 1u << i;
+            r->pending |= 1u << i;
     }
 }
 
@@ -45,10 +45,10 @@ static const struct hook_spec *pop_command(struct reload *r, const struct files 
     const struct hook_spec *next = NULL;
     for (uint32_t i = 0; i < f->all.files_n; i++) {
         const struct hook_spec *command = &f->all.files[i].command;
-        if ((r->due >> i & 1) == 0 || (next != NULL && !is_same_command(next, command)))
+        if ((r->pending >> i & 1) == 0 || (next != NULL && !is_same_command(next, command)))
             continue;
         next = command;
-        r->due &= ~(1u << i);
+        r->pending &= ~(1u << i);
     }
     return next;
 }
@@ -69,7 +69,7 @@ static void start_command(struct reload *r, const struct files *f, const struct 
                              .open_files = intent->open_files};
     char **argv, **env;
     int out, err;
-    if (!exec_plan(&plan, &argv, &env, mem) || !child_open_pipes(&r->pipes, &out, &err))
+    if (!exec_plan_build(&plan, &argv, &env, mem) || !child_open_pipes(&r->pipes, &out, &err))
         return;
     pid_t pid;
     int error = spawn_start(&pid, &(struct spawn_plan){.argv = SPAWN_ARGV(argv),
@@ -84,14 +84,14 @@ static void start_command(struct reload *r, const struct files *f, const struct 
     if (error)
         return;
     r->pid = pid;
-    r->until_us = clock_now_us() + command->timeout_ms * KITH_MS;
+    r->deadline_us = clock_now_us() + command->timeout_ms * KITH_MS;
     snprintf(r->name, sizeof r->name, BYTES_FMT, BYTES_ARG(command->argv[0]));
 }
 
 void reload_start_next(struct reload *r, const struct files *f, const struct run_intent *intent)
 {
     struct arena mem = {0};
-    const struct hook_spec *command = r->pid == 0 && r->due != 0 ? pop_command(r, f) : NULL;
+    const struct hook_spec *command = r->pid == 0 && r->pending != 0 ? pop_command(r, f) : NULL;
     if (command != NULL)
         start_command(r, f, intent, command, &mem);
     arena_deinit(&mem);
@@ -115,9 +115,9 @@ kith_time reload_tick(struct reload *r)
     if (r->pid == 0)
         return KITH_NEVER;
     kith_time now_us = clock_now_us();
-    if (now_us >= r->until_us) {
+    if (now_us >= r->deadline_us) {
         kill(r->pid, SIGRTMIN); /* also kills the command's descendants */
-        r->until_us = now_us + KILL_RETRY_US;
+        r->deadline_us = now_us + KILL_RETRY_US;
     }
-    return r->until_us;
+    return r->deadline_us;
 }

@@ -11,14 +11,14 @@
 #define RELOAD_ERROR_MAX 256
 
 struct reload {                /* zero-initialize, with `pipes` set to -1 */
-    uint32_t due;              /* bitmask of the files whose command is pending */
+    uint32_t pending;          /* bitmask of the files whose command is pending */
     pid_t pid;                 /* 0: no command is running */
     struct output_pipes pipes; /* the caller takes these over after reload_start_next() */
-    kith_time until_us;
+    kith_time deadline_us;
     char name[64]; /* the running command's argv[0] */
 };
 
-/* Sends the signals of the `changed` files (files_renew()) to the instance's first process, and queues their
+/* Sends the signals of the `changed` files (files_update()) to the instance's first process, and queues their
  * commands. */
 void reload_notify(struct reload *r, const struct files *f, uint32_t changed, pid_t first);
 

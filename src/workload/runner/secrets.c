@@ -20,21 +20,21 @@
 
 #define NAME_TRIES 100
 
-int secrets_begin(struct run_secrets *ret, struct run_intent *intent, struct arena *mem, char *why,
-                  size_t why_size)
+int secrets_load(struct run_secrets *ret, struct run_intent *intent, struct arena *mem, char *why,
+                 size_t why_size)
 {
     struct child_user who;
     if (!intent->secrets)
         return 0;
     if (!runsecrets_get(ret, /* runner= */ 0, &intent->instance, mem)) {
         snprintf(why, why_size, "kith-run was not given its secrets");
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     }
     fcntl(RUNSECRETS_FD, F_SETFD, FD_CLOEXEC);
     if (intent->container.image.len > 0)
         return 0;
-    runsecrets_add(intent, ret, mem);
-    if (child_user_of(intent, &who, why, why_size) != 0)
+    runsecrets_add_to_env(intent, ret, mem);
+    if (child_find_intent_user(intent, &who, why, why_size) != 0)
         return CHILD_INVALID;
     return secrets_put_files(ret, who.uid, who.gid, why, why_size);
 }
@@ -61,7 +61,7 @@ static bool create_exclusive_dir(const char *dir)
     for (int tries = 0; !created && tries < NAME_TRIES; tries++)
         created =
             renameat2(AT_FDCWD, temp, AT_FDCWD, dir, RENAME_EXCHANGE) == 0 || mkdir(dir, 0700) == 0;
-    tool_remove(temp);
+    tool_remove_tree(temp);
     errno = EEXIST;
     return created;
 }
@@ -85,7 +85,7 @@ static int open_secrets_dir(const struct ulid *instance, const char *dir)
 static bool put_file(int dir, const struct run_secret *s, uid_t uid, gid_t gid)
 {
     char name[SECRET_USE_NAME_MAX + 1];
-    if (!label_ok(s->use.name)) {
+    if (!label_is_valid(s->use.name)) {
         errno = EINVAL;
         return false;
     }
@@ -119,10 +119,10 @@ int secrets_put_files(const struct run_secrets *all, uid_t uid, gid_t gid, char 
     if (dir >= 0)
         close(dir);
     arena_deinit(&mem);
-    return done ? 0 : CHILD_HOST;
+    return done ? 0 : CHILD_HOST_ERROR;
 }
 
-void secrets_end(const struct run_secrets *all)
+void secrets_remove_files(const struct run_secrets *all)
 {
     struct arena mem = {0};
     if (!runsecrets_have_files(all))
@@ -141,18 +141,18 @@ int secrets_send_to_container(const struct run_secrets *all, int control, char *
     bool sent = true;
     for (uint32_t i = 0; sent && i < all->secrets_n; i++) {
         const struct run_secret *s = &all->secrets[i];
-        bool word = bytes_starts(s->use.name, bytes_str("<"));
-        struct pair v = word ? (struct pair){s->use.name, s->value}
-                             : runsecrets_variable(all, i, /* in_container= */ true, &mem);
+        bool is_arg = bytes_starts(s->use.name, bytes_str("<"));
+        struct pair v = is_arg ? (struct pair){s->use.name, s->value}
+                               : runsecrets_variable(all, i, /* in_container= */ true, &mem);
         if (v.key.len == 0) /* only provided as a mount */
             continue;
-        const char *packet =
-            arena_printf(&mem, "%c" BYTES_FMT "=" BYTES_FMT, word ? INIT_CALL_WORD : INIT_CALL_SET,
-                         BYTES_ARG(v.key), BYTES_ARG(v.value));
+        const char *packet = arena_printf(&mem, "%c" BYTES_FMT "=" BYTES_FMT,
+                                          is_arg ? INIT_CALL_WORD : INIT_CALL_SET, BYTES_ARG(v.key),
+                                          BYTES_ARG(v.value));
         sent = send(control, packet, strlen(packet), MSG_NOSIGNAL) > 0;
     }
     if (!sent)
         snprintf(why, why_size, "cannot give the container its secrets: %s", strerror(errno));
     arena_deinit(&mem);
-    return sent ? 0 : CHILD_HOST;
+    return sent ? 0 : CHILD_HOST_ERROR;
 }

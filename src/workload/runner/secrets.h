@@ -6,8 +6,8 @@
 
 /* Reads the secrets, if the intent has any. For a plain process, also adds them to its environment and writes their
  * files. */
-int secrets_begin(struct run_secrets *ret, struct run_intent *intent, struct arena *mem, char *why,
-                  size_t why_size);
+int secrets_load(struct run_secrets *ret, struct run_intent *intent, struct arena *mem, char *why,
+                 size_t why_size);
 
 /* Writes the file secrets, readable only by this user. */
 int secrets_put_files(const struct run_secrets *all, uid_t uid, gid_t gid, char *why,
@@ -17,6 +17,6 @@ int secrets_put_files(const struct run_secrets *all, uid_t uid, gid_t gid, char 
 int secrets_send_to_container(const struct run_secrets *all, int control, char *why,
                               size_t why_size);
 
-void secrets_end(const struct run_secrets *all);
+void secrets_remove_files(const struct run_secrets *all);
 
 #endif

@@ -52,7 +52,7 @@ static void signal_container(struct stopper *s, int signal)
 /* Returns when to check again. */
 static kith_time repeat_dropped(struct stopper *s, kith_time now_us)
 {
-    if (!s->dropped || s->first_exited || s->killing || now_us >= s->until_us)
+    if (!s->dropped || s->first_exited || s->killing || now_us >= s->grace_end_us)
         return KITH_NEVER;
     if (procfs_disposition_of(s->first, s->signal) != PROCFS_CAUGHT)
         return now_us + STOPPER_HANDLER_US;
@@ -65,7 +65,7 @@ static void request_stop(struct stopper *s, int signal, enum signal_source by, k
 {
     bool group = is_for_group(signal);
     /* A restarted kithd repeats its request, but many programs treat a second signal as "exit immediately". */
-    if (by == SIGNAL_BY_KITHD && now_us < s->until_us)
+    if (by == SIGNAL_BY_KITHD && now_us < s->grace_end_us)
         return;
     s->dropped = false;
     if (by != SIGNAL_BY_SYSTEMD && s->in_container)
@@ -74,8 +74,8 @@ static void request_stop(struct stopper *s, int signal, enum signal_source by, k
         kill(group ? -s->first : s->first, signal);
     s->signal = signal;
     s->others_signalled = by == SIGNAL_BY_SYSTEMD;
-    s->until_us = now_us + grace_us(s);
-    s->others_us =
+    s->grace_end_us = now_us + grace_us(s);
+    s->signal_others_us =
         group && by == SIGNAL_BY_KITHD && !s->in_container ? now_us + grace_us(s) / 2 : 0;
 }
 
@@ -96,13 +96,13 @@ static void signal_others(struct stopper *s)
 {
     procfs_signal_descendants(s->signal, is_for_group(s->signal) ? s->first : 0);
     s->others_signalled = true;
-    s->others_us = 0;
+    s->signal_others_us = 0;
 }
 
-void stopper_first_exited(struct stopper *s)
+void stopper_on_first_exit(struct stopper *s)
 {
     kith_time now_us = clock_now_us();
-    bool requested = now_us < s->until_us;
+    bool requested = now_us < s->grace_end_us;
     s->first_exited = true;
     if (s->killing)
         return;
@@ -110,18 +110,18 @@ void stopper_first_exited(struct stopper *s)
         procfs_signal_descendants(SIGTERM, /* except_group= */ 0);
     else if (!s->others_signalled)
         signal_others(s);
-    s->others_us = 0;
-    s->kill_us = requested ? s->until_us + STOPPER_MARGIN_US : now_us + STOPPER_ORPHAN_US;
+    s->signal_others_us = 0;
+    s->kill_us = requested ? s->grace_end_us + STOPPER_MARGIN_US : now_us + STOPPER_ORPHAN_US;
 }
 
 kith_time stopper_tick(struct stopper *s)
 {
     kith_time now_us = clock_now_us(), at_us = repeat_dropped(s, now_us);
-    if (s->others_us != 0 && now_us >= s->others_us)
+    if (s->signal_others_us != 0 && now_us >= s->signal_others_us)
         signal_others(s);
     if (s->kill_us != 0 && now_us >= s->kill_us)
         kill_all(s, now_us);
-    if (s->others_us != 0)
-        at_us = kith_time_min(at_us, s->others_us);
+    if (s->signal_others_us != 0)
+        at_us = kith_time_min(at_us, s->signal_others_us);
     return s->kill_us != 0 ? kith_time_min(at_us, s->kill_us) : at_us;
 }

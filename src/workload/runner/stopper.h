@@ -48,20 +48,20 @@ struct stopper { /* set `first` and zero the rest */
     struct stop_policy stop; /* zero if unknown */
     bool in_container;       /* `first` is a container's process 1, and only it gets stop signals */
     bool first_exited, killing;
-    int signal;            /* the last stop signal; 0: none yet */
-    bool dropped;          /* the kernel dropped it, because `first` had no handler */
-    bool others_signalled; /* processes outside the group of `first` got it too */
-    kith_time until_us;    /* end of the grace period */
-    kith_time others_us;   /* deadline for signalling those other processes; 0: none */
-    kith_time kill_us;     /* next SIGKILL; 0: none */
-    kith_time retry_us;    /* current delay between kills */
+    int signal;                 /* the last stop signal; 0: none yet */
+    bool dropped;               /* the kernel dropped it, because `first` had no handler */
+    bool others_signalled;      /* processes outside the group of `first` got it too */
+    kith_time grace_end_us;     /* end of the grace period */
+    kith_time signal_others_us; /* deadline for signalling those other processes; 0: none */
+    kith_time kill_us;          /* next SIGKILL; 0: none */
+    kith_time retry_us;         /* current delay between kills */
 };
 
 /* Delivers a signal by the rules above. SIGKILL kills all processes immediately. */
 void stopper_signal(struct stopper *s, int signal, enum signal_source by);
 
 /* Call when the first process has exited and others remain. */
-void stopper_first_exited(struct stopper *s);
+void stopper_on_first_exit(struct stopper *s);
 
 /* Sends the signals that are due. Returns the next deadline, or KITH_NEVER. */
 kith_time stopper_tick(struct stopper *s);

@@ -32,7 +32,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { HOOK_FAILED = CHILD_HOST + 1 };
+enum { HOOK_FAILED = CHILD_HOST_ERROR + 1 };
 
 struct run {
     const char *dir;
@@ -135,12 +135,12 @@ static bool reap_children(struct run *r)
             continue;
         if (pid <= 0) {
             if (pid == 0 && first_exited && !r->hook_in_container)
-                stopper_first_exited(&r->stopper);
+                stopper_on_first_exit(&r->stopper);
             return pid == 0 && !(first_exited && r->hook_in_container);
         }
         char error[RELOAD_ERROR_MAX];
         if (reload_handle_exit(&r->reload, pid, status, error) && error[0] != '\0')
-            output_note(&r->output, "reload", error);
+            output_write_note(&r->output, "reload", error);
         if (hook_handle_exit(&r->hook, pid))
             stopper_signal(&r->stopper, r->hook.signal, SIGNAL_BY_KITHD);
         if (pid == r->stopper.first && !r->stopper.first_exited) {
@@ -154,10 +154,10 @@ static bool reap_children(struct run *r)
 static void on_config_changed(struct run *r)
 {
     char why[256] = "";
-    uint32_t changed = files_renew(&r->files, why, sizeof why);
+    uint32_t changed = files_update(&r->files, why, sizeof why);
     output_reload_retention(&r->output);
     if (why[0] != '\0')
-        output_note(&r->output, "files", why);
+        output_write_note(&r->output, "files", why);
     if (r->up && !r->stopper.first_exited)
         reload_notify(&r->reload, &r->files, changed, r->stopper.first);
 }
@@ -174,13 +174,13 @@ static void on_kithd_signal(struct run *r, int signal)
         on_config_changed(r);
         return;
     }
-    if (!r->stopper.first_exited && hook_defers_signal(&r->hook, &r->intent, bundle_of(r),
-                                                       &r->confined, signal, why, sizeof why)) {
+    if (!r->stopper.first_exited && hook_intercept_signal(&r->hook, &r->intent, bundle_of(r),
+                                                          &r->confined, signal, why, sizeof why)) {
         output_add(&r->output, &r->hook.pipes);
         return;
     }
     if (why[0] != '\0')
-        output_note(&r->output, "before_stop", why);
+        output_write_note(&r->output, "before_stop", why);
     stopper_signal(&r->stopper, signal, SIGNAL_BY_KITHD);
 }
 
@@ -203,7 +203,7 @@ static void on_lease(struct run *r)
         grace_us = kith_time_min(grace_us, r->intent.lease_grace_ms * KITH_MS);
     switch (run_lease_check(&r->lease, r->dir, grace_us)) {
     case RUN_LEASE_EXPIRED:
-        output_note(&r->output, "ends", "its lease has expired");
+        output_write_note(&r->output, "ends", "its lease has expired");
         stopper_signal(&r->stopper, signal, SIGNAL_BY_KITHD);
         break;
     case RUN_LEASE_KILL:
@@ -245,8 +245,8 @@ static void supervise_children(struct run *r)
         if (fds[2].revents != 0 && confine_handle_oom(&r->confined, r->memory_fd))
             stopper_signal(&r->stopper, SIGKILL, SIGNAL_BY_KITHD);
         if (fds[3].revents != 0)
-            isolation_renew(&r->isolation);
-        output_turn(&r->output);
+            isolation_remount(&r->isolation);
+        output_process(&r->output);
     }
     output_drain(&r->output);
 }
@@ -273,7 +273,7 @@ static int run_before_start(struct run *r, char *why, size_t why_size)
     uint32_t before_stop_n = r->intent.before_stop.argv_n;
     if (hook->argv_n == 0)
         return 0;
-    struct run_intent intent = hook_intent(&r->intent, hook, bundle_of(r), &r->mem);
+    struct run_intent intent = hook_make_intent(&r->intent, hook, bundle_of(r), &r->mem);
     r->hook_in_container = bundle_of(r) != NULL;
     r->intent.before_stop.argv_n = 0;       /* before_stop does not apply to this hook */
     const struct confined no_cgroups = {0}; /* the hook itself runs in the container's cgroups */
@@ -324,10 +324,10 @@ static int start_container(struct run *r, char *why, size_t why_size)
 static int get_artifact(struct run *r, char *why, size_t why_size)
 {
     struct image found;
-    struct fetch_order order = {.reference = procenv_artifact(&r->mem, &r->intent.artifact),
-                                .max_bytes = r->intent.image_bytes,
-                                .signals = r->signal_fd,
-                                .on_progress = report_progress};
+    struct fetch_options order = {.reference = procenv_artifact_ref(&r->mem, &r->intent.artifact),
+                                  .max_bytes = r->intent.image_bytes,
+                                  .signals = r->signal_fd,
+                                  .on_progress = report_progress};
     if (order.reference.len == 0)
         return 0;
     order.store = arena_printf(&r->mem, "%s/../../images", r->dir); /* DATA/run/INSTANCE */
@@ -339,40 +339,40 @@ static int get_artifact(struct run *r, char *why, size_t why_size)
 /* Returns as run_before_start(). */
 static int start_instance(struct run *r, char *why, size_t why_size)
 {
-    if (!rundir_intent(r->dir, &r->intent, &r->mem) ||
+    if (!rundir_read_intent(r->dir, &r->intent, &r->mem) ||
         (r->intent.argv_n == 0 && r->intent.container.image.len == 0)) {
         snprintf(why, why_size, "no valid intent in %s", r->dir);
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     }
     /* Its logs may be requested as soon as it is reported as running. */
     if (!output_open(&r->output, r->dir)) {
         snprintf(why, why_size, "cannot write output into %s: %s", r->dir, strerror(errno));
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     }
     if (r->intent.lease_us != 0 && !guard_start(r->dir, &r->intent.instance)) {
         snprintf(why, why_size, "cannot start kith-guard: %s", strerror(errno));
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     }
     if (geteuid() != 0 && own_user_parse(r->intent.user) >= OWN_USER_FIRST)
-        output_note(&r->output, "warning",
-                    "it runs as the daemon's user, because only root can give it its own");
+        output_write_note(&r->output, "warning",
+                          "it runs as the daemon's user, because only root can give it its own");
     int rc = isolation_begin(&r->isolation, &r->intent, r->dir, why, why_size);
     if (rc == 0)
-        rc = secrets_begin(&r->secrets, &r->intent, &r->mem, why, why_size);
+        rc = secrets_load(&r->secrets, &r->intent, &r->mem, why, why_size);
     if (rc != 0)
         return rc;
     if (r->intent.limits.numa_nodes > 0 && numa_pin_process(r->intent.limits.numa_nodes) != 0) {
         snprintf(why, why_size, "cannot pin it to its NUMA nodes: %s", strerror(errno));
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     }
-    if (confine_wanted(&r->intent.limits) &&
+    if (confine_has_limits(&r->intent.limits) &&
         confine_make(&r->confined, "", &r->intent.limits, ulid_text(&r->intent.instance).s, why,
                      why_size) != 0)
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     r->memory_fd = confine_watch_oom(&r->confined);
     if (!run_lease_begin(&r->lease, r->intent.lease_us)) {
         snprintf(why, why_size, "cannot watch its lease: %s", strerror(errno));
-        return CHILD_HOST;
+        return CHILD_HOST_ERROR;
     }
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     r->signal_fd = open_signals();
@@ -382,7 +382,7 @@ static int start_instance(struct run *r, char *why, size_t why_size)
     if (rc == 0 && !in_container)
         rc = network_confine(&r->intent, &r->confined, /* container= */ 0, why, why_size);
     if (rc == 0 && !in_container)
-        rc = files_begin(&r->files, &r->intent, why, why_size);
+        rc = files_install(&r->files, &r->intent, why, why_size);
     if (in_container)
         return start_container(r, why, why_size);
     if (rc == 0)
@@ -414,7 +414,7 @@ int supervisor_run(const char *dir)
     if (rc == 0 && write_state(&r) != 0) {
         snprintf(why, sizeof why, "cannot write %s/state: %s", dir, strerror(errno));
         stopper_signal(&r.stopper, SIGKILL, SIGNAL_BY_KITHD);
-        rc = CHILD_HOST;
+        rc = CHILD_HOST_ERROR;
     }
     if (rc == HOOK_FAILED)
         write_exit(&r);
@@ -422,20 +422,20 @@ int supervisor_run(const char *dir)
         report_result(rc == 0             ? '+'
                       : rc == HOOK_FAILED ? RUNDIR_HOOK_FAILED
                                           : '-',
-                      rc == 0 ? "" : why, rc == CHILD_HOST);
+                      rc == 0 ? "" : why, rc == CHILD_HOST_ERROR);
     else if (rc != 0)
-        output_note(&r.output, "ends", why);
+        output_write_note(&r.output, "ends", why);
     r.up = rc == 0;
     if (r.stopper.first > 0)
         supervise_children(&r);
     r.oom_killed = confine_was_oom_killed(&r.confined);
     container_destroy(&r.container, &r.status);
-    secrets_end(&r.secrets);
+    secrets_remove_files(&r.secrets);
     confine_remove(&r.confined);
     if (rc == 0 || reported)
         rc = write_exit(&r);
     output_close(&r.output);
-    files_end(&r.files);
+    files_deinit(&r.files);
     isolation_end(&r.isolation);
     arena_deinit(&r.mem);
     return rc != 0;

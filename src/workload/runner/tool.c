@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-int tool_wait(char *const argv[], const int *fds, int fds_n)
+int tool_run_and_wait(char *const argv[], const int *fds, int fds_n)
 {
     struct spawn_plan plan = {
         .argv = SPAWN_ARGV(argv), .fds_n = fds_n, .sets_mask = true, .death_signal = SIGKILL};
@@ -20,10 +20,10 @@ int tool_wait(char *const argv[], const int *fds, int fds_n)
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128;
 }
 
-void tool_remove(const char *path)
+void tool_remove_tree(const char *path)
 {
     char *argv[] = {"rm", "-rf", "--one-file-system", "--", (char *)path, NULL};
-    tool_wait(argv, NULL, 0);
+    tool_run_and_wait(argv, NULL, 0);
 }
 
 #define ID_OUTPUT_MAX (8 << 10)

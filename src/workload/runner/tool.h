@@ -4,13 +4,13 @@
 #include "lib/os/spawn.h"
 #include "workload/runner/child.h"
 
-#define TOOL_ABSENT SPAWN_ABSENT
+#define TOOL_ABSENT SPAWN_EXEC_FAILED
 
 /* fds[i] becomes its descriptor i, unless it is -1. Returns its exit status, 128 if it was killed, or TOOL_ABSENT. */
-int tool_wait(char *const argv[], const int *fds, int fds_n);
+int tool_run_and_wait(char *const argv[], const int *fds, int fds_n);
 
 /* Removes a tree, without crossing into other file systems. */
-void tool_remove(const char *path);
+void tool_remove_tree(const char *path);
 
 /*
  * Resolves a user that kithd has not resolved (daemon/supervise/launcher.h). That is rare: kithd is not root, is an

@@ -26,10 +26,10 @@ static void close_keep_errno(int fd)
 static int copy_tree(int from, int to)
 {
     char *argv[] = {"cp", "-a", "--reflink=auto", "/proc/self/fd/0/.", "/proc/self/fd/1/.", NULL};
-    int view = beneath_view(to);
+    int view = beneath_open_view(to);
     if (view < 0)
         return 1;
-    int status = tool_wait(argv, (int[]){from, view}, 2);
+    int status = tool_run_and_wait(argv, (int[]){from, view}, 2);
     close(view);
     errno = EIO;
     return status != 0;

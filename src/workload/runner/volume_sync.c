@@ -92,16 +92,16 @@ int volume_sync_run(char *archive, const char *volume)
                     "--file", archive,     "--directory", staging,           NULL};
     int dir = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
 
-    tool_remove(staging);
+    tool_remove_tree(staging);
     if (dir < 0 || mkdir(staging, 0700) != 0)
         rc = report_write_error(staging);
-    else if (tool_wait(argv, NULL, 0) != 0)
+    else if (tool_run_and_wait(argv, NULL, 0) != 0)
         rc = 1;
     else if (syncfs(dir) != 0)
         rc = report_write_error(volume);
     else
         rc = merge_all(&m, dir, /* dry_run= */ true) || merge_all(&m, dir, /* dry_run= */ false);
-    tool_remove(staging);
+    tool_remove_tree(staging);
     if (rc == 0 && syncfs(dir) != 0)
         rc = report_write_error(volume);
     if (dir >= 0)

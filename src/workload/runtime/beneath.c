@@ -102,7 +102,7 @@ int beneath_make_parent(int dir, const char *path, const struct beneath_owner *o
     return parent;
 }
 
-int beneath_view(int dir)
+int beneath_open_view(int dir)
 {
     struct mount_attr attr = {.attr_set =
                                   MOUNT_ATTR_NOSYMFOLLOW | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOSUID};

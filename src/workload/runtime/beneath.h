@@ -36,6 +36,6 @@ int beneath_make_parent(int dir, const char *path, const struct beneath_owner *o
  * the kernel follows no symbolic link and opens no device. The program gets it as /proc/self/fd/N. A process that may
  * not mount, and so runs no containers, gets the directory itself; so does one on Linux before 5.14.
  */
-int beneath_view(int dir);
+int beneath_open_view(int dir);
 
 #endif

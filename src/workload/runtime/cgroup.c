@@ -46,7 +46,7 @@ static bool read_mount(struct cgroup_mount *m, const char *line)
     return m->memory || m->cpu || m->pids;
 }
 
-void cgroup_own(const char *root, const struct cgroup_mount *m, char group[PATH_MAX])
+void cgroup_find_own(const char *root, const struct cgroup_mount *m, char group[PATH_MAX])
 {
     char path[PATH_MAX], line[PATH_MAX + 256];
     const char *controller = m->memory ? "memory" : m->cpu ? "cpu" : "pids";
@@ -110,7 +110,7 @@ static void apply_group_limits(struct cgroup_limits *l, const char *root,
         l->cpu_millis = min_positive(l->cpu_millis, quota_us * 1000 / period_us);
 }
 
-unsigned cgroup_mounts(const char *root, struct cgroup_mount ret[CGROUP_MOUNTS_MAX])
+unsigned cgroup_find_mounts(const char *root, struct cgroup_mount ret[CGROUP_MOUNTS_MAX])
 {
     char path[PATH_MAX], *line = NULL;
     size_t size = 0;
@@ -129,10 +129,10 @@ struct cgroup_limits cgroup_limits(const char *root)
 {
     struct cgroup_limits l = {.memory_bytes = UINT64_MAX, .cpu_millis = UINT64_MAX};
     struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
-    unsigned n = cgroup_mounts(root, mounts);
+    unsigned n = cgroup_find_mounts(root, mounts);
     for (unsigned i = 0; i < n; i++) {
         char group[PATH_MAX];
-        cgroup_own(root, &mounts[i], group);
+        cgroup_find_own(root, &mounts[i], group);
         apply_group_limits(&l, root, &mounts[i], group);
         for (char *slash; (slash = strrchr(group, '/')) != NULL;) {
             *slash = '\0';

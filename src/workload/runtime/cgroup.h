@@ -27,8 +27,8 @@ struct cgroup_mount {
 struct cgroup_limits cgroup_limits(const char *root);
 
 /* Finds the hierarchies that may have the memory, cpu or pids controller. Returns their count. */
-unsigned cgroup_mounts(const char *root, struct cgroup_mount ret[CGROUP_MOUNTS_MAX]);
+unsigned cgroup_find_mounts(const char *root, struct cgroup_mount ret[CGROUP_MOUNTS_MAX]);
 /* The process's own group in that hierarchy, as a path below the mount point: "" or "/...". */
-void cgroup_own(const char *root, const struct cgroup_mount *m, char ret[PATH_MAX]);
+void cgroup_find_own(const char *root, const struct cgroup_mount *m, char ret[PATH_MAX]);
 
 #endif

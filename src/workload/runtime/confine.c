@@ -23,7 +23,7 @@
 
 static const char *const names[CONFINE_KINDS] = {"CPU", "memory", "processes"};
 
-bool confine_wanted(const struct usage_limits *l)
+bool confine_has_limits(const struct usage_limits *l)
 {
     return l->cpu_millis > 0 || l->memory_bytes > 0 || l->processes > 0;
 }
@@ -70,7 +70,7 @@ static void read_control(char *ret, size_t size, const char *dir, const char *fi
 static void find_parent_v1(char ret[PATH_MAX], const char *root, const struct cgroup_mount *m)
 {
     char own[PATH_MAX];
-    cgroup_own(root, m, own);
+    cgroup_find_own(root, m, own);
     if (snprintf(ret, PATH_MAX, "%s%s%s/" PARENT_GROUP, root, m->point, own) >= PATH_MAX)
         ret[0] = '\0';
 }
@@ -139,11 +139,11 @@ static void request_scope(void)
  * keeps the scope alive. Returns 0, or 1 with errno. */
 static int enter_scope(const char *parent)
 {
-    char hold[PATH_MAX + 8];
-    snprintf(hold, sizeof hold, "%s/" RUNNER_GROUP, parent);
+    char leaf[PATH_MAX + 8];
+    snprintf(leaf, sizeof leaf, "%s/" RUNNER_GROUP, parent);
     for (int tries = 0; tries < 50; tries++) {
-        if ((mkdir(hold, 0755) == 0 || errno == EEXIST) &&
-            write_control(hold, "cgroup.procs", "0") == 0)
+        if ((mkdir(leaf, 0755) == 0 || errno == EEXIST) &&
+            write_control(leaf, "cgroup.procs", "0") == 0)
             return 0;
         request_scope(); /* repeated, because the previous scope may be shutting down */
         nanosleep(&(struct timespec){.tv_nsec = 20 * 1000 * 1000}, NULL);
@@ -226,7 +226,7 @@ void confine_set_idle(const char *dir, bool idle)
 static void clear_parent_idle(const char *root)
 {
     struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
-    unsigned n = cgroup_mounts(root, mounts);
+    unsigned n = cgroup_find_mounts(root, mounts);
     for (unsigned i = 0; i < n; i++) {
         char parent[PATH_MAX];
         (mounts[i].v2 ? find_parent_v2 : find_parent_v1)(parent, root, &mounts[i]);
@@ -298,7 +298,7 @@ int confine_make(struct confined *ret, const char *root, const struct usage_limi
                  const char *name, char *why, size_t why_size)
 {
     struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
-    unsigned n = cgroup_mounts(root, mounts);
+    unsigned n = cgroup_find_mounts(root, mounts);
     bool prepared = false;
     *ret = (struct confined){0};
     for (int kind = 0; kind < CONFINE_KINDS; kind++) {
@@ -336,7 +336,7 @@ int confine_make(struct confined *ret, const char *root, const struct usage_limi
 static bool find_unified(char ret[PATH_MAX], const char *name, bool create_parent)
 {
     struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
-    unsigned n = cgroup_mounts("", mounts), i = 0;
+    unsigned n = cgroup_find_mounts("", mounts), i = 0;
     char parent[PATH_MAX];
     while (i < n && !mounts[i].v2)
         i++;
@@ -475,7 +475,7 @@ void confine_remove(const struct confined *c)
 void confine_sweep(const char *root, const char *name)
 {
     struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
-    unsigned n = cgroup_mounts(root, mounts);
+    unsigned n = cgroup_find_mounts(root, mounts);
     for (unsigned i = 0; i < n; i++) {
         char parent[PATH_MAX], dir[PATH_MAX + 64];
         (mounts[i].v2 ? find_parent_v2 : find_parent_v1)(parent, root, &mounts[i]);

@@ -22,7 +22,7 @@ struct confined {
     bool v2;
 };
 
-bool confine_wanted(const struct usage_limits *l);
+bool confine_has_limits(const struct usage_limits *l);
 
 /* Creates the cgroup `name`, and sets its limits. `root` is a prefix for all paths; "" for the real host. Returns 0,
  * or 1 with the reason in `why`. */

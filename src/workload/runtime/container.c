@@ -22,7 +22,7 @@ static uint64_t capabilities_of(const struct bytes *names, uint32_t n)
 
 uint64_t container_capabilities(const struct container_spec *spec, bool own_network)
 {
-    uint64_t base = spec->in_stack ? capabilities_harmless(own_network) : CAPABILITIES_PODMAN;
+    uint64_t base = spec->in_stack ? capabilities_safe_set(own_network) : CAPABILITIES_PODMAN;
     uint64_t add = capabilities_of(spec->cap_add, spec->cap_add_n);
     uint64_t drop = capabilities_of(spec->cap_drop, spec->cap_drop_n);
 
@@ -159,7 +159,9 @@ static void put_user(struct buf *out, const struct container_plan *p)
     uint64_t bounding =
         container_capabilities(&p->intent->container, p->netns != NULL) & p->grantable;
     /* In a network of its own a sysctl opens the low ports, which also holds after the program changes its user. */
-    uint64_t held = u->uid == 0 ? bounding : p->netns ? 0 : bounding & CAPABILITY_NET_BIND_SERVICE;
+    uint64_t granted = u->uid == 0 ? bounding
+                       : p->netns  ? 0
+                                   : bounding & CAPABILITY_NET_BIND_SERVICE;
 
     /* The primary group is a supplementary one too, as after a login: a setgid program must not be able to drop it. */
     buf_printf(out, "\"user\":{\"uid\":%u,\"gid\":%u,\"additionalGids\":[%u", u->uid, u->gid,
@@ -171,14 +173,14 @@ static void put_user(struct buf *out, const struct container_plan *p)
     buf_str(out, "]},\"capabilities\":{");
     put_capabilities(out, "bounding", bounding);
     buf_byte(out, ',');
-    put_capabilities(out, "permitted", held);
+    put_capabilities(out, "permitted", granted);
     buf_byte(out, ',');
-    put_capabilities(out, "effective", held);
+    put_capabilities(out, "effective", granted);
     if (u->uid != 0) { /* so that they survive kith-init's exec of the program */
         buf_byte(out, ',');
-        put_capabilities(out, "inheritable", held);
+        put_capabilities(out, "inheritable", granted);
         buf_byte(out, ',');
-        put_capabilities(out, "ambient", held);
+        put_capabilities(out, "ambient", granted);
     }
     buf_str(out, "},");
 }
@@ -440,7 +442,7 @@ static void put_linux(struct buf *out, const struct container_plan *p)
     buf_str(out, "}}");
 }
 
-void container_config(struct buf *out, const struct container_plan *p)
+void container_write_config(struct buf *out, const struct container_plan *p)
 {
     const struct container_spec *spec = &p->intent->container;
 

@@ -80,7 +80,7 @@ bool container_is_direct(const struct container_spec *spec);
 uint32_t container_argv(const struct run_intent *intent, const struct image_config *image,
                         const struct bytes **ret, struct arena *mem);
 
-void container_config(struct buf *out, const struct container_plan *p);
+void container_write_config(struct buf *out, const struct container_plan *p);
 
 /* Resolves "NAME" or "UID", optionally with ":GROUP", in /etc/passwd and /etc/group below `root`. An empty `user` is
  * root. Returns 0, or 1 with the reason in *why. */

@@ -23,11 +23,11 @@ static bool query_runner(struct run_intent *intent, const char *dir, uint32_t *r
     bool isolated = own_user_parse(intent->user) != 0;
     if (!intent->secrets && !isolated)
         return true;
-    if (!rundir_state(dir, &state, mem) ||
+    if (!rundir_read_state(dir, &state, mem) ||
         procfs_start_time((pid_t)state.runner_pid) != state.runner_start ||
         (intent->secrets && !runsecrets_get(&all, (pid_t)state.runner_pid, &intent->instance, mem)))
         return false;
-    runsecrets_add(intent, &all, mem);
+    runsecrets_add_to_env(intent, &all, mem);
     if (isolated || runsecrets_have_files(&all))
         *ret_runner = state.runner_pid;
     return true;
@@ -43,7 +43,8 @@ char **exec_plan_env(const struct exec_plan *p, const struct pair *service, uint
     return root_env_make(own, service, service_n, mem);
 }
 
-bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, struct arena *mem)
+bool exec_plan_build(const struct exec_plan *p, char ***ret_argv, char ***ret_env,
+                     struct arena *mem)
 {
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX], state[RUNDIR_PATH_MAX];
     struct ulid_text id = ulid_text(&p->instance);
@@ -53,7 +54,7 @@ bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, str
     unsigned n = 0;
     if (!rundir_path(run, p->data, "run", NULL) || !rundir_path(dir, run, id.s, NULL) ||
         !rundir_path(state, dir, "state", NULL) || access(state, F_OK) != 0 ||
-        !rundir_intent(dir, &intent, mem))
+        !rundir_read_intent(dir, &intent, mem))
         return false;
     bool in_container = intent.container.image.len > 0;
     if (!in_container && !query_runner(&intent, dir, &runner, mem))
@@ -86,8 +87,9 @@ static bool read_live_state(const struct exec_plan *p, struct run_state *ret, st
 {
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX];
     return rundir_path(run, p->data, "run", NULL) &&
-           rundir_path(dir, run, ulid_text(&p->instance).s, NULL) && rundir_state(dir, ret, mem) &&
-           ret->pid != 0 && procfs_start_time((pid_t)ret->pid) == ret->start;
+           rundir_path(dir, run, ulid_text(&p->instance).s, NULL) &&
+           rundir_read_state(dir, ret, mem) && ret->pid != 0 &&
+           procfs_start_time((pid_t)ret->pid) == ret->start;
 }
 
 bool exec_plan_profile(const struct exec_plan *p, uint32_t duration_ms, char ***ret_argv,
@@ -116,8 +118,8 @@ bool exec_plan_connect(const struct exec_plan *p, uint16_t port, char ***ret_arg
     struct run_intent intent;
     struct run_state state;
     if (!read_live_state(p, &state, mem) ||
-        !rundir_intent(arena_printf(mem, "%s/run/%s", p->data, ulid_text(&p->instance).s), &intent,
-                       mem))
+        !rundir_read_intent(arena_printf(mem, "%s/run/%s", p->data, ulid_text(&p->instance).s),
+                            &intent, mem))
         return false;
     for (uint32_t i = 0; i < intent.container.listens_n; i++) {
         if (intent.container.listens[i].inside == port) {

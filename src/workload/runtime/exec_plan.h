@@ -18,7 +18,8 @@ struct exec_plan {
 };
 
 /* Returns false if the instance is not running. Results are allocated in `mem`. */
-bool exec_plan(const struct exec_plan *p, char ***ret_argv, char ***ret_env, struct arena *mem);
+bool exec_plan_build(const struct exec_plan *p, char ***ret_argv, char ***ret_env,
+                     struct arena *mem);
 
 /* Builds the environment of `kith-run check` for a program with these variables (procenv.h). `runner` is the pid for
  * RUNDIR_MOUNTS, or 0. */

@@ -37,7 +37,7 @@ static void print_identity(struct buf *out, struct bytes reference)
 }
 
 /* FNV-1a is enough for the file name, because the file contains the full identity. */
-static uint64_t key_of(struct bytes identity)
+static uint64_t hash_identity(struct bytes identity)
 {
     uint64_t hash = 0xcbf29ce484222325;
 
@@ -46,7 +46,7 @@ static uint64_t key_of(struct bytes identity)
     return hash;
 }
 
-bool images_artifact(struct bytes reference, char ret[IMAGES_DIGEST_MAX])
+bool images_get_artifact_dir(struct bytes reference, char ret[IMAGES_DIGEST_MAX])
 {
     size_t head = strlen(IMAGES_ARTIFACT);
 
@@ -55,7 +55,7 @@ bool images_artifact(struct bytes reference, char ret[IMAGES_DIGEST_MAX])
         return false;
     /* The checksum alone is not enough, because the file's name comes from the URL. */
     snprintf(ret, IMAGES_DIGEST_MAX, "sha256-%.*s-%016" PRIx64, IMAGES_SUM_DIGITS,
-             (const char *)reference.data + head, key_of(reference));
+             (const char *)reference.data + head, hash_identity(reference));
     return true;
 }
 
@@ -73,7 +73,7 @@ bool images_path(char ret[PATH_MAX], const char *store, const char *prefix, stru
 
     print_identity(&identity, reference);
     int len = snprintf(ret, PATH_MAX, "%s/%s%016" PRIx64 "%s", store, prefix,
-                       key_of(buf_bytes(&identity)), suffix);
+                       hash_identity(buf_bytes(&identity)), suffix);
 
     buf_deinit(&identity);
     return len < PATH_MAX;
@@ -83,15 +83,15 @@ bool images_path(char ret[PATH_MAX], const char *store, const char *prefix, stru
 static bool lock_image(struct image *ret)
 {
     char path[PATH_MAX];
-    struct stat held, current;
+    struct stat locked, current;
 
     if (!rundir_path(path, ret->dir, "config", NULL))
         return false;
     ret->lock_fd = open(path, O_RDONLY | O_CLOEXEC);
     if (ret->lock_fd < 0)
         return false;
-    if (flock(ret->lock_fd, LOCK_SH | LOCK_NB) == 0 && fstat(ret->lock_fd, &held) == 0 &&
-        stat(path, &current) == 0 && held.st_ino == current.st_ino)
+    if (flock(ret->lock_fd, LOCK_SH | LOCK_NB) == 0 && fstat(ret->lock_fd, &locked) == 0 &&
+        stat(path, &current) == 0 && locked.st_ino == current.st_ino)
         return true;
     close(ret->lock_fd);
     return false;
@@ -166,7 +166,7 @@ bool images_find(struct image *ret, const char *store, struct bytes reference, s
     return false;
 }
 
-const struct bytes *images_references(const char *store, uint32_t *ret_n, struct arena *mem)
+const struct bytes *images_list_references(const char *store, uint32_t *ret_n, struct arena *mem)
 {
     struct buf all = {0};
     DIR *entries = opendir(store);

@@ -79,7 +79,7 @@ const char *images_blob_directory(struct bytes reference, struct arena *mem);
 bool images_find(struct image *ret, const char *store, struct bytes reference, struct arena *mem);
 
 /* Lists all recorded image references, excluding artifacts, in `mem`. Their images may have been removed. */
-const struct bytes *images_references(const char *store, uint32_t *ret_n, struct arena *mem);
+const struct bytes *images_list_references(const char *store, uint32_t *ret_n, struct arena *mem);
 
 /* Returns the size of the unpacked layers, or 0 for an image that an earlier release unpacked. */
 uint64_t images_bytes(const struct image *image);
@@ -88,7 +88,7 @@ uint64_t images_bytes(const struct image *image);
 const char *images_lower_dirs(uint32_t layers_n, struct arena *mem);
 
 /* Computes the name of an artifact's directory in the store. Returns false if the reference is not an artifact. */
-bool images_artifact(struct bytes reference, char ret[IMAGES_DIGEST_MAX]);
+bool images_get_artifact_dir(struct bytes reference, char ret[IMAGES_DIGEST_MAX]);
 /* Whether this entry of a store is such a directory. */
 bool images_is_artifact_directory(const char *name);
 

@@ -59,7 +59,7 @@ int netdev_add_address(struct netlink *n, const char *name, uint32_t own, uint32
     return call_ignoring(n, EEXIST);
 }
 
-int netdev_route(struct netlink *n, const struct netdev_route *route, bool add)
+int netdev_change_route(struct netlink *n, const struct netdev_route *route, bool add)
 {
     struct rtmsg r = {
         .rtm_family = AF_INET,

@@ -26,7 +26,7 @@ int netdev_delete(struct netlink *n, const char *name);
 int netdev_up(struct netlink *n, const char *name, uint32_t mtu); /* mtu 0: unchanged */
 /* Adds a /32. If `peer` differs from `own`, the kernel adds a route to it. */
 int netdev_add_address(struct netlink *n, const char *name, uint32_t own, uint32_t peer);
-int netdev_route(struct netlink *n, const struct netdev_route *route, bool add);
+int netdev_change_route(struct netlink *n, const struct netdev_route *route, bool add);
 
 /* Writes a file below /proc/sys/net/. */
 int netdev_sysctl(const char *value, const char *format, ...) __attribute__((format(printf, 2, 3)));

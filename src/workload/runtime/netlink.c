@@ -136,7 +136,7 @@ static int parse_datagram(struct bytes rest, uint32_t sequence, netlink_visitor 
         if (sequence && h.nlmsg_seq != sequence)
             continue;
         if (h.nlmsg_type == NLMSG_ERROR || h.nlmsg_type == NLMSG_DONE) {
-            (void)netlink_header(payload, &result, sizeof result);
+            (void)netlink_read_header(payload, &result, sizeof result);
             return result < 0 ? -result : 0;
         }
         if (visit != NULL)
@@ -171,7 +171,7 @@ int netlink_call(struct netlink *n, netlink_visitor *visit, void *arg)
     return receive_messages(n, n->sequence, visit, arg);
 }
 
-int netlink_notifications(struct netlink *n, netlink_visitor *visit, void *arg)
+int netlink_read_events(struct netlink *n, netlink_visitor *visit, void *arg)
 {
     int result, lost = 0;
 
@@ -180,7 +180,7 @@ int netlink_notifications(struct netlink *n, netlink_visitor *visit, void *arg)
     return result == EAGAIN ? lost : result;
 }
 
-struct bytes netlink_header(struct bytes payload, void *ret, size_t size)
+struct bytes netlink_read_header(struct bytes payload, void *ret, size_t size)
 {
     memset(ret, 0, size);
     if (payload.len < align_to_4(size))

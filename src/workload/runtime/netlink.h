@@ -15,7 +15,7 @@ struct netlink {
     struct buf request;
 };
 
-/* With `groups` the socket does not block, and is for netlink_notifications() only. */
+/* With `groups` the socket does not block, and is for netlink_read_events() only. */
 int netlink_open(struct netlink *n, int protocol, uint32_t groups);
 /* The same without groups, in the network namespace of a process; 0: in this thread's. */
 int netlink_open_at(struct netlink *n, int protocol, uint32_t pid);
@@ -38,10 +38,10 @@ typedef void netlink_visitor(void *arg, uint16_t type, struct bytes payload);
 /* Sends the request and waits for its acknowledgement or the end of its dump. `visit` may be NULL. */
 int netlink_call(struct netlink *n, netlink_visitor *visit, void *arg);
 /* Reads all pending notifications. Returns ENOBUFS if some were lost. */
-int netlink_notifications(struct netlink *n, netlink_visitor *visit, void *arg);
+int netlink_read_events(struct netlink *n, netlink_visitor *visit, void *arg);
 
 /* Copies the fixed header, and returns the attributes after it. Both are zero if the payload is too short. */
-struct bytes netlink_header(struct bytes payload, void *ret, size_t size);
+struct bytes netlink_read_header(struct bytes payload, void *ret, size_t size);
 /* The value of an attribute; empty if there is none. */
 struct bytes netlink_get(struct bytes attributes, uint16_t type);
 /* Copies a value of exactly this size; else zeroes *ret. */

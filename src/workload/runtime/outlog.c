@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PARTS 8 /* segments per retention */
+#define SEGMENTS 8 /* segments per retention */
 #define CLOCK_STEP_MS                                                                              \
     1000 /* A larger backward step of the clock starts a new segment. A smaller one is clamped. */
 
@@ -23,16 +23,16 @@ struct outlog {
     uint64_t marks;
     int64_t first_ms;   /* of the current segment's output, if it has any */
     int64_t expires_ms; /* of the oldest closed segment */
-    struct outlog_mark last;
+    struct outlog_mark last_mark;
     bool full; /* the next line does not fit */
     bool mid_line;
-    bool starts;     /* nothing was written since the process started */
-    bool after_loss; /* the current segment was created to record a gap */
+    bool just_started; /* nothing was written since the process started */
+    bool after_loss;   /* the current segment was created to record a gap */
 };
 
 static uint64_t segment_bytes(const struct outlog *o)
 {
-    return o->size_bytes / PARTS;
+    return o->size_bytes / SEGMENTS;
 }
 
 static uint64_t used_bytes(const struct outlog *o)
@@ -59,7 +59,7 @@ static void begin_segment(struct outlog *o)
     close_segment(o);
     o->begin = o->end;
     o->marks = 0;
-    o->last = (struct outlog_mark){0};
+    o->last_mark = (struct outlog_mark){0};
     o->full = o->after_loss = false;
     /* An empty segment at this offset may have left marks. */
     unlinkat(o->dir_fd, outlog_marks_name(o->begin).s, 0);
@@ -81,7 +81,7 @@ static bool write_mark(struct outlog *o, const struct outlog_mark *m)
         return false;
     }
     o->marks++;
-    o->last = *m;
+    o->last_mark = *m;
     return true;
 }
 
@@ -103,7 +103,7 @@ static void trim_segments(struct outlog *o, int64_t wall_ms)
 
 static void rotate_segment(struct outlog *o, int64_t wall_ms)
 {
-    enum log_stream stream = o->last.stream;
+    enum log_stream stream = o->last_mark.stream;
 
     begin_segment(o);
     /* This mark shows a reader that the expired output was older, even while the new segment is empty. */
@@ -114,7 +114,7 @@ static void rotate_segment(struct outlog *o, int64_t wall_ms)
 
 static int64_t rotation_ms(const struct outlog *o)
 {
-    return o->age_ms && o->end > o->begin ? o->first_ms + o->age_ms / PARTS : INT64_MAX;
+    return o->age_ms && o->end > o->begin ? o->first_ms + o->age_ms / SEGMENTS : INT64_MAX;
 }
 
 int64_t outlog_due_ms(const struct outlog *o)
@@ -157,9 +157,9 @@ uint32_t outlog_trim(const char *dir, uint64_t max_bytes, int64_t oldest_ms)
 static void continue_segment(struct outlog *o, const struct outlog_segment *s)
 {
     o->begin = s->offset;
-    o->marks = outlog_marks_until(o->dir_fd, s, o->end);
+    o->marks = outlog_marks_count_to(o->dir_fd, s, o->end);
     o->first_ms = s->first_ms;
-    o->last.wall_ms = s->last_ms;
+    o->last_mark.wall_ms = s->last_ms;
     o->data_fd = open_for_append(o, outlog_data_name(o->begin));
     o->marks_fd = open_for_append(o, outlog_marks_name(o->begin));
     o->full = o->marks_fd < 0 || ftruncate(o->marks_fd, (off_t)(o->marks * OUTLOG_MARK_BYTES)) != 0;
@@ -175,7 +175,7 @@ struct outlog *outlog_open(const char *dir, const struct logs_spec *retention, i
     struct outlog_segments s = outlog_segments_list(dir_fd);
     const struct outlog_segment *last = s.count ? &s.items[s.count - 1] : NULL;
 
-    *o = (struct outlog){.dir_fd = dir_fd, .data_fd = -1, .marks_fd = -1, .starts = true};
+    *o = (struct outlog){.dir_fd = dir_fd, .data_fd = -1, .marks_fd = -1, .just_started = true};
     o->end = last ? last->offset + last->len : 0;
     if (last && !last->legacy)
         continue_segment(o, last);
@@ -227,10 +227,10 @@ static size_t fit_to_segment(struct outlog *o, struct bytes data)
 static ssize_t append_output(struct outlog *o, enum log_stream stream, struct bytes data,
                              int64_t wall_ms)
 {
-    struct outlog_mark m = {o->end, wall_ms > o->last.wall_ms ? wall_ms : o->last.wall_ms, stream,
-                            o->starts};
-    bool is_new =
-        m.starts || o->marks == 0 || m.wall_ms != o->last.wall_ms || stream != o->last.stream;
+    struct outlog_mark m = {o->end, wall_ms > o->last_mark.wall_ms ? wall_ms : o->last_mark.wall_ms,
+                            stream, o->just_started};
+    bool is_new = m.starts || o->marks == 0 || m.wall_ms != o->last_mark.wall_ms ||
+                  stream != o->last_mark.stream;
     size_t len = fit_to_segment(o, data);
 
     if (len == 0)
@@ -245,7 +245,7 @@ static ssize_t append_output(struct outlog *o, enum log_stream stream, struct by
         o->first_ms = m.wall_ms;
     o->end += (uint64_t)wrote;
     o->mid_line = data.data[wrote - 1] != '\n';
-    o->starts = false;
+    o->just_started = false;
     return wrote;
 }
 
@@ -280,7 +280,7 @@ void outlog_write(struct outlog *o, enum log_stream stream, struct bytes data, i
 {
     wall_ms = wall_ms > 0 ? wall_ms : 0;
     while (data.len > 0) {
-        if ((o->full && o->end > o->begin) || wall_ms < o->last.wall_ms - CLOCK_STEP_MS)
+        if ((o->full && o->end > o->begin) || wall_ms < o->last_mark.wall_ms - CLOCK_STEP_MS)
             rotate_segment(o, wall_ms);
         ssize_t wrote = append_output(o, stream, data, wall_ms);
 

@@ -18,7 +18,7 @@
 #define MARK_STREAM    0x03u
 #define MARKS_PER_READ 256
 #define LINE_SEARCH    (16 << 10)
-#define UNFINISHED     "out.new"
+#define TEMP_FILE      "out.new"
 
 static struct outlog_name file_name(const char *prefix, uint64_t offset)
 {
@@ -96,7 +96,7 @@ static void close_file(int fd)
         close(fd);
 }
 
-uint64_t outlog_marks_until(int dir_fd, const struct outlog_segment *s, uint64_t offset)
+uint64_t outlog_marks_count_to(int dir_fd, const struct outlog_segment *s, uint64_t offset)
 {
     int fd = open_marks(dir_fd, s);
     uint64_t count = count_marks(fd, s, offset, INT64_MAX);
@@ -105,8 +105,8 @@ uint64_t outlog_marks_until(int dir_fd, const struct outlog_segment *s, uint64_t
     return count;
 }
 
-uint64_t outlog_marks_after(int dir_fd, const struct outlog_segment *s, int64_t wall_ms,
-                            bool earlier)
+uint64_t outlog_marks_find_time(int dir_fd, const struct outlog_segment *s, int64_t wall_ms,
+                                bool earlier)
 {
     int fd = open_marks(dir_fd, s);
     uint64_t index = count_marks(fd, s, UINT64_MAX, wall_ms), end = s->offset + s->len;
@@ -190,14 +190,15 @@ static int compare_segments(const void *a, const void *b)
 static void close_false_gaps(int dir_fd, struct outlog_segments *s)
 {
     for (size_t i = 0; i + 1 < s->count; i++) {
-        struct outlog_segment *g = &s->items[i], again;
+        struct outlog_segment *seg = &s->items[i], again;
 
-        if (g->offset + g->len >= g[1].offset)
+        if (seg->offset + seg->len >= seg[1].offset)
             continue;
-        if (describe_segment(dir_fd, outlog_data_name(g->offset).s, &again))
-            *g = again;
+        if (describe_segment(dir_fd, outlog_data_name(seg->offset).s, &again))
+            *seg = again;
         else
-            g->len = g[1].offset - g->offset; /* it has just expired, which a later read detects */
+            seg->len =
+                seg[1].offset - seg->offset; /* it has just expired, which a later read detects */
     }
 }
 
@@ -269,18 +270,19 @@ void outlog_segment_remove(int dir_fd, uint64_t offset)
 static uint64_t find_tail_start(int dir_fd, int data_fd, const struct outlog_segment *s,
                                 uint64_t bytes)
 {
-    uint64_t end = s->offset + s->len, cut = end - (s->len < bytes ? s->len : bytes);
+    uint64_t end = s->offset + s->len, start = end - (s->len < bytes ? s->len : bytes);
     char text[LINE_SEARCH];
 
-    for (uint64_t marks; cut < end; cut += (end - cut + marks - bytes) / OUTLOG_MARK_BYTES + 1) {
-        marks = (s->marks - outlog_marks_until(dir_fd, s, cut) + 1) * OUTLOG_MARK_BYTES;
-        if (end - cut + marks <= bytes)
+    for (uint64_t marks; start < end;
+         start += (end - start + marks - bytes) / OUTLOG_MARK_BYTES + 1) {
+        marks = (s->marks - outlog_marks_count_to(dir_fd, s, start) + 1) * OUTLOG_MARK_BYTES;
+        if (end - start + marks <= bytes)
             break;
     }
-    ssize_t got = pread(data_fd, text, sizeof(text), (off_t)(cut - s->offset));
+    ssize_t got = pread(data_fd, text, sizeof(text), (off_t)(start - s->offset));
     const char *newline = got > 0 ? memchr(text, '\n', (size_t)got) : NULL;
 
-    return newline ? cut + (uint64_t)(newline - text) + 1 : cut;
+    return newline ? start + (uint64_t)(newline - text) + 1 : start;
 }
 
 static int create_file(int dir_fd, const char *name)
@@ -314,17 +316,18 @@ static bool copy_marks(int dir_fd, const struct outlog_segment *s, uint64_t from
 static bool copy_tail(int dir_fd, const struct outlog_segment *s, uint64_t bytes)
 {
     int from_fd = openat(dir_fd, outlog_data_name(s->offset).s, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    uint64_t cut = find_tail_start(dir_fd, from_fd, s, bytes), end = s->offset + s->len;
-    bool possible = from_fd >= 0 && cut > s->offset && cut < end;
-    int to_fd = possible ? create_file(dir_fd, UNFINISHED) : -1;
-    off_t at = (off_t)(cut - s->offset);
-    bool copied = to_fd >= 0 && sendfile(to_fd, from_fd, &at, end - cut) == (ssize_t)(end - cut) &&
-                  copy_marks(dir_fd, s, cut) &&
-                  renameat(dir_fd, UNFINISHED, dir_fd, outlog_data_name(cut).s) == 0;
+    uint64_t start = find_tail_start(dir_fd, from_fd, s, bytes), end = s->offset + s->len;
+    bool possible = from_fd >= 0 && start > s->offset && start < end;
+    int to_fd = possible ? create_file(dir_fd, TEMP_FILE) : -1;
+    off_t at = (off_t)(start - s->offset);
+    bool copied = to_fd >= 0 &&
+                  sendfile(to_fd, from_fd, &at, end - start) == (ssize_t)(end - start) &&
+                  copy_marks(dir_fd, s, start) &&
+                  renameat(dir_fd, TEMP_FILE, dir_fd, outlog_data_name(start).s) == 0;
 
     if (possible && !copied) {
-        unlinkat(dir_fd, UNFINISHED, 0);
-        unlinkat(dir_fd, outlog_marks_name(cut).s, 0);
+        unlinkat(dir_fd, TEMP_FILE, 0);
+        unlinkat(dir_fd, outlog_marks_name(start).s, 0);
     }
     close_file(from_fd);
     close_file(to_fd);

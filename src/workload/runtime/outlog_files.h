@@ -64,10 +64,10 @@ void outlog_marks_read(int dir_fd, const struct outlog_segment *s, uint64_t from
                        struct buf *out);
 
 /* The offset of the first mark after `wall_ms`, or the end of the segment. With `earlier`, that of the mark before. */
-uint64_t outlog_marks_after(int dir_fd, const struct outlog_segment *s, int64_t wall_ms,
-                            bool earlier);
+uint64_t outlog_marks_find_time(int dir_fd, const struct outlog_segment *s, int64_t wall_ms,
+                                bool earlier);
 
 /* The number of marks at or before an offset. */
-uint64_t outlog_marks_until(int dir_fd, const struct outlog_segment *s, uint64_t offset);
+uint64_t outlog_marks_count_to(int dir_fd, const struct outlog_segment *s, uint64_t offset);
 
 #endif

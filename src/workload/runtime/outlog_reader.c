@@ -77,7 +77,7 @@ uint64_t outlog_reader_since(const struct outlog_reader *r, int64_t wall_ms)
             continue;
         if (s->first_ms >= wall_ms) /* a gap before this segment may be in the range */
             return i ? segment_end(s - 1) : 0;
-        return outlog_marks_after(r->dir_fd, s, wall_ms - !s->legacy, /* earlier= */ s->legacy);
+        return outlog_marks_find_time(r->dir_fd, s, wall_ms - !s->legacy, /* earlier= */ s->legacy);
     }
     return r->end;
 }
@@ -90,13 +90,13 @@ uint64_t outlog_reader_until(const struct outlog_reader *r, int64_t wall_ms)
 
         if (s->first_ms <= wall_ms)
             return s->last_ms <= wall_ms ? with_gap
-                                         : outlog_marks_after(r->dir_fd, s, wall_ms, false);
+                                         : outlog_marks_find_time(r->dir_fd, s, wall_ms, false);
     }
     return r->first;
 }
 
-uint64_t outlog_reader_back(const struct outlog_reader *r, uint64_t before, uint64_t bytes,
-                            bool *ret_cut)
+uint64_t outlog_reader_window_start(const struct outlog_reader *r, uint64_t before, uint64_t bytes,
+                                    bool *ret_cut)
 {
     uint64_t start = before;
 
@@ -157,7 +157,7 @@ static int read_range(const struct outlog_reader *r, uint64_t from, uint64_t to,
     return 0;
 }
 
-uint64_t outlog_reader_bytes(struct outlog_reader *r, uint64_t from, struct buf *out)
+uint64_t outlog_reader_read(struct outlog_reader *r, uint64_t from, struct buf *out)
 {
     size_t before = out->len;
 
@@ -256,8 +256,8 @@ int outlog_reader_next(struct outlog_reader *r, struct log_record *ret)
         (const struct outlog_mark *)(const void *)r->marks.data + r->mark;
     size_t buffered = buffered_bytes(r);
 
-    if (len == 0 && r->hold_ms && r->next + buffered == r->end && mark->wall_ms <= r->hold_ms &&
-        r->hold_ms - mark->wall_ms < OUTLOG_HOLD_MS)
+    if (len == 0 && r->now_ms && r->next + buffered == r->end && mark->wall_ms <= r->now_ms &&
+        r->now_ms - mark->wall_ms < OUTLOG_HOLD_MS)
         return 0;
     *ret = (struct log_record){
         .offset = r->next,

@@ -19,7 +19,7 @@ struct outlog_reader {
     uint64_t stop;       /* no record goes beyond it */
     /* If set to the current time, an unfinished last line is withheld until it is OUTLOG_HOLD_MS old. 0 disables
      * that. */
-    int64_t hold_ms;
+    int64_t now_ms;
     /* private */
     int dir_fd;
     struct outlog_segments segments;
@@ -41,7 +41,7 @@ int outlog_reader_next(struct outlog_reader *r, struct log_record *ret);
 
 /* Appends up to OUTLOG_READ_MAX contiguous bytes, starting at `from` or after the gap that contains it. Returns the
  * offset of the first byte. */
-uint64_t outlog_reader_bytes(struct outlog_reader *r, uint64_t from, struct buf *out);
+uint64_t outlog_reader_read(struct outlog_reader *r, uint64_t from, struct buf *out);
 
 /* Where the last `bytes` begin; 0 for `bytes` means OUTLOG_TAIL_BYTES. */
 uint64_t outlog_reader_tail(const struct outlog_reader *r, uint64_t bytes);
@@ -54,7 +54,7 @@ uint64_t outlog_reader_until(const struct outlog_reader *r, int64_t wall_ms);
 
 /* For reading backwards: returns the start of the gap that ends at `before`, or of up to `bytes` of contiguous
  * output. Sets *ret_cut if that offset is arbitrary, and so probably within a line. */
-uint64_t outlog_reader_back(const struct outlog_reader *r, uint64_t before, uint64_t bytes,
-                            bool *ret_cut);
+uint64_t outlog_reader_window_start(const struct outlog_reader *r, uint64_t before, uint64_t bytes,
+                                    bool *ret_cut);
 
 #endif

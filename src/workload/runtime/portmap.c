@@ -168,7 +168,7 @@ static int open_group(pid_t pid)
 {
     struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
     char path[64], line[PATH_MAX] = "", dir[3 * PATH_MAX] = "";
-    unsigned n = cgroup_mounts("", mounts);
+    unsigned n = cgroup_find_mounts("", mounts);
 
     snprintf(path, sizeof(path), "/proc/%d/cgroup", (int)pid);
     FILE *file = fopen(path, "re");

@@ -21,7 +21,7 @@ char *procenv_data_dir(struct arena *mem, const char *data, struct bytes service
                         BYTES_ARG(slot));
 }
 
-struct bytes procenv_artifact(struct arena *mem, const struct artifact_spec *a)
+struct bytes procenv_artifact_ref(struct arena *mem, const struct artifact_spec *a)
 {
     if (a->url.len == 0)
         return (struct bytes){0};
@@ -34,7 +34,7 @@ struct procenv_directories procenv_directories(struct arena *mem, const char *da
 {
     struct procenv_directories ret = {.data = arena_str(mem, intent->data_dir)};
     char digest[IMAGES_DIGEST_MAX];
-    if (images_artifact(procenv_artifact(mem, &intent->artifact), digest))
+    if (images_get_artifact_dir(procenv_artifact_ref(mem, &intent->artifact), digest))
         ret.artifact = arena_printf(mem, "%s/images/%s/root", data, digest);
     return ret;
 }
@@ -86,8 +86,8 @@ static void set_variable(struct run_intent *r, struct pair *env, struct bytes ke
     env[r->env_n++] = (struct pair){.key = key, .value = value};
 }
 
-struct hook_spec procenv_hook(struct arena *mem, const struct hook_spec *hook,
-                              const struct procenv_directories *dirs)
+struct hook_spec procenv_resolve_hook(struct arena *mem, const struct hook_spec *hook,
+                                      const struct procenv_directories *dirs)
 {
     struct hook_spec ret = {.timeout_ms = hook->timeout_ms, .argv_n = hook->argv_n};
     struct bytes *argv = arena_array(mem, hook->argv_n, sizeof *argv);

@@ -22,15 +22,15 @@ struct procenv_directories procenv_directories(struct arena *mem, const char *da
                                                const struct run_intent *intent);
 
 /* Returns the artifact's reference in the image store (images.h). Empty without an artifact. */
-struct bytes procenv_artifact(struct arena *mem, const struct artifact_spec *a);
+struct bytes procenv_artifact_ref(struct arena *mem, const struct artifact_spec *a);
 
 /* `text` with every ${data} and ${artifact} replaced, and ${$} by a dollar sign. */
 struct bytes procenv_resolve(struct arena *mem, struct bytes text,
                              const struct procenv_directories *dirs);
 
 /* Returns a copy of the hook with its arguments resolved. */
-struct hook_spec procenv_hook(struct arena *mem, const struct hook_spec *hook,
-                              const struct procenv_directories *dirs);
+struct hook_spec procenv_resolve_hook(struct arena *mem, const struct hook_spec *hook,
+                                      const struct procenv_directories *dirs);
 
 /*
  * Fills argv and env of *ret. The environment has PATH, LANG and HOME (except in a container), `env`, and the

@@ -23,8 +23,8 @@ void resolv_conf_read(struct buf *out)
     close(fd);
 }
 
-uint32_t resolv_conf_words(struct bytes text, const char *keyword, const struct bytes **ret,
-                           struct arena *mem)
+uint32_t resolv_conf_get_values(struct bytes text, const char *keyword, const struct bytes **ret,
+                                struct arena *mem)
 {
     struct bytes *words = arena_array(mem, text.len / 2 + 1, sizeof *words);
     bool search = strcmp(keyword, "search") == 0;
@@ -45,7 +45,7 @@ uint32_t resolv_conf_words(struct bytes text, const char *keyword, const struct 
     return n;
 }
 
-bool resolv_conf_is_own(const struct network_start *network)
+bool resolv_conf_is_custom(const struct network_start *network)
 {
     return network->resolver || network->dns_n || network->dns_search_n || network->dns_options_n;
 }
@@ -58,7 +58,7 @@ static void write_words(struct buf *out, const char *keyword, const char *first,
     struct arena mem = {0};
 
     if (!n)
-        n = resolv_conf_words(host_text, keyword, &words, &mem);
+        n = resolv_conf_get_values(host_text, keyword, &words, &mem);
     if (begun)
         buf_printf(out, "%s %s", keyword, first);
     for (uint32_t i = 0; i < n; i++) {
@@ -75,20 +75,20 @@ static void write_words(struct buf *out, const char *keyword, const char *first,
 
 void resolv_conf_write(struct buf *out, const struct network_start *network, struct bytes host_text)
 {
-    bool own = network->resolver != 0;
+    bool kith_dns = network->resolver != 0;
 
-    if (own)
+    if (kith_dns)
         buf_printf(out, "nameserver %s\n", ipv4_text(network->resolver).s);
     else
         write_words(out, "nameserver", "", network->dns, network->dns_n, host_text);
-    write_words(out, "search", own ? NAMES_DOMAIN : "", network->dns_search, network->dns_search_n,
-                host_text);
+    write_words(out, "search", kith_dns ? NAMES_DOMAIN : "", network->dns_search,
+                network->dns_search_n, host_text);
     /* Three attempts outlast a restart of kithd. The host's options do not apply to kithd's DNS server. */
-    write_words(out, "options", own ? "timeout:2 attempts:3" : "", network->dns_options,
-                network->dns_options_n, bytes_of(host_text.data, own ? 0 : host_text.len));
+    write_words(out, "options", kith_dns ? "timeout:2 attempts:3" : "", network->dns_options,
+                network->dns_options_n, bytes_of(host_text.data, kith_dns ? 0 : host_text.len));
 }
 
-int resolv_conf_follow(const char *data, bool create)
+int resolv_conf_update_copy(const char *data, bool create)
 {
     char path[RUNDIR_PATH_MAX];
     struct buf host = {0}, copy = {0};

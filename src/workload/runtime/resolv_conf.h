@@ -18,16 +18,16 @@ void resolv_conf_read(struct buf *out);
 
 /* Collects the words after `keyword` from all matching lines or, for "search", only from the last, as in
  * resolv.conf(5). Returns their count. */
-uint32_t resolv_conf_words(struct bytes text, const char *keyword, const struct bytes **ret,
-                           struct arena *mem);
+uint32_t resolv_conf_get_values(struct bytes text, const char *keyword, const struct bytes **ret,
+                                struct arena *mem);
 
 /* Whether the container needs a file of its own. */
-bool resolv_conf_is_own(const struct network_start *network);
+bool resolv_conf_is_custom(const struct network_start *network);
 void resolv_conf_write(struct buf *out, const struct network_start *network,
                        struct bytes host_text);
 
 /* Updates the copy from the host's file. Without `create`, a missing copy stays missing. Returns 0 or a positive
  * errno. */
-int resolv_conf_follow(const char *data, bool create);
+int resolv_conf_update_copy(const char *data, bool create);
 
 #endif

@@ -74,19 +74,19 @@ struct bytes rundir_read(const char *dir, const char *file, struct arena *mem)
     return got == st.st_size ? bytes_of(data, (size_t)got) : nothing;
 }
 
-bool rundir_intent(const char *dir, struct run_intent *ret, struct arena *mem)
+bool rundir_read_intent(const char *dir, struct run_intent *ret, struct arena *mem)
 {
     struct wire_error err;
     return run_intent_decode(ret, rundir_read(dir, "intent", mem), mem, &err) == 0;
 }
 
-bool rundir_state(const char *dir, struct run_state *ret, struct arena *mem)
+bool rundir_read_state(const char *dir, struct run_state *ret, struct arena *mem)
 {
     struct wire_error err;
     return run_state_decode(ret, rundir_read(dir, "state", mem), mem, &err) == 0;
 }
 
-bool rundir_source(const char *dir, struct run_source *ret, struct arena *mem)
+bool rundir_read_source(const char *dir, struct run_source *ret, struct arena *mem)
 {
     struct wire_error err;
     struct bytes file = rundir_read(dir, "source", mem);
@@ -96,7 +96,7 @@ bool rundir_source(const char *dir, struct run_source *ret, struct arena *mem)
     return false;
 }
 
-bool rundir_exit(const char *dir, struct run_exit *ret)
+bool rundir_read_exit(const char *dir, struct run_exit *ret)
 {
     struct arena mem = {0};
     struct wire_error err;

@@ -70,11 +70,11 @@ struct bytes rundir_read(const char *dir, const char *file, struct arena *mem);
 
 /* Each decodes one file into `mem`, and returns false if it is missing or invalid. The intent specifies what to run,
  * the state identifies the running processes, and the source names the service that the output belongs to. */
-bool rundir_intent(const char *dir, struct run_intent *ret, struct arena *mem);
-bool rundir_state(const char *dir, struct run_state *ret, struct arena *mem);
+bool rundir_read_intent(const char *dir, struct run_intent *ret, struct arena *mem);
+bool rundir_read_state(const char *dir, struct run_state *ret, struct arena *mem);
 /* Zeroes *ret on failure. */
-bool rundir_source(const char *dir, struct run_source *ret, struct arena *mem);
-bool rundir_exit(const char *dir, struct run_exit *ret);
+bool rundir_read_source(const char *dir, struct run_source *ret, struct arena *mem);
+bool rundir_read_exit(const char *dir, struct run_exit *ret);
 
 /* Takes the lock, and returns its close-on-exec descriptor, or -1 with errno. EWOULDBLOCK means that kith-run holds
  * it. */

@@ -11,7 +11,7 @@
 
 #define MEMFD_BYTES_MAX (16 << 20) /* above the largest possible struct run_secrets */
 
-const char *runsecrets_problem(const struct run_secrets *all, struct arena *mem)
+const char *runsecrets_validate(const struct run_secrets *all, struct arena *mem)
 {
     for (uint32_t i = 0; i < all->secrets_n; i++) {
         const struct run_secret *s = &all->secrets[i];
@@ -107,7 +107,8 @@ struct pair runsecrets_variable(const struct run_secrets *all, uint32_t number, 
     return (struct pair){.key = s->use.variable, .value = value};
 }
 
-void runsecrets_add(struct run_intent *intent, const struct run_secrets *all, struct arena *mem)
+void runsecrets_add_to_env(struct run_intent *intent, const struct run_secrets *all,
+                           struct arena *mem)
 {
     struct pair *env = arena_array(mem, intent->env_n + all->secrets_n, sizeof *env);
     for (uint32_t i = 0; i < intent->env_n; i++)

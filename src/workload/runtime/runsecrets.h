@@ -17,7 +17,7 @@
 #define RUNSECRETS_IN_CONTAINER "/run/secrets" /* mount point of that directory in a container */
 
 /* Returns an error message if a secret cannot be passed in the requested form, otherwise NULL. */
-const char *runsecrets_problem(const struct run_secrets *all, struct arena *mem);
+const char *runsecrets_validate(const struct run_secrets *all, struct arena *mem);
 /* Writes the secrets to a new close-on-exec memfd. Returns it, or -1 with errno. */
 int runsecrets_to_memfd(const struct run_secrets *all);
 /* Reads into `mem` the secrets that the process `runner` holds, or this process if it is 0. Returns false if it has
@@ -35,7 +35,8 @@ struct pair runsecrets_variable(const struct run_secrets *all, uint32_t number, 
                                 struct arena *mem);
 /* Adds the secrets to the environment in `intent`, the specification of a plain (non-container) process. That intent
  * must never be stored afterwards. */
-void runsecrets_add(struct run_intent *intent, const struct run_secrets *all, struct arena *mem);
+void runsecrets_add_to_env(struct run_intent *intent, const struct run_secrets *all,
+                           struct arena *mem);
 
 char *runsecrets_directory(const struct ulid *instance, struct arena *mem);
 /* Removes the instance's secrets directory, if the current user owns it. */

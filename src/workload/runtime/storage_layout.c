@@ -20,7 +20,7 @@ char *storage_volume_path(struct arena *mem, const char *data, const struct ulid
 {
     if (!directory.len)
         return arena_printf(mem, "%s/data/" VOLUMES_SERVICE "/%s", data, ulid_text(id).s);
-    return volume_is_directory(directory) && volume_reference_ok(directory)
+    return volume_is_directory(directory) && volume_ref_is_valid(directory)
                ? arena_printf(mem, "%s/data/" BYTES_FMT, data, BYTES_ARG(directory))
                : NULL;
 }
@@ -75,7 +75,7 @@ static void restrict_slots(const char *path, const char *name)
     for_each_entry(path, restrict_slot);
 }
 
-void storage_restrict(const char *data)
+void storage_restrict_modes(const char *data)
 {
     struct arena mem = {0};
 

@@ -24,7 +24,7 @@ char *storage_blob_path(struct arena *mem, const char *data, struct bytes digest
 
 /* Restricts the permissions of images, containers and their data, which release 436b2a3 left accessible to all users
  * of the host. */
-void storage_restrict(const char *data);
+void storage_restrict_modes(const char *data);
 
 /* ---- the pool ---- */
 

@@ -133,8 +133,8 @@ uint64_t backup_job_free_bytes(const char *directory)
     return left > reserve_of(&disk) ? left - reserve_of(&disk) : 0;
 }
 
-bool backup_job_has_space(struct backup_job *job, const char *directory, uint64_t bytes,
-                          const char *what)
+bool backup_job_check_space(struct backup_job *job, const char *directory, uint64_t bytes,
+                            const char *what)
 {
     struct statvfs disk;
 

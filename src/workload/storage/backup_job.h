@@ -67,7 +67,7 @@ bool backup_job_remove(struct backup_job *job, const char *path);
 /* Returns the free bytes on a directory's disk, beyond the reserve. */
 uint64_t backup_job_free_bytes(const char *directory);
 /* Fails unless `bytes` are free beyond the reserve. `what` describes the new data in the error message. */
-bool backup_job_has_space(struct backup_job *job, const char *directory, uint64_t bytes,
-                          const char *what);
+bool backup_job_check_space(struct backup_job *job, const char *directory, uint64_t bytes,
+                            const char *what);
 
 #endif

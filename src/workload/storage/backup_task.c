@@ -36,7 +36,7 @@ static bool sweep_workspaces(struct backup_job *job)
 
 /* Validates the names of the parts (the directories to back up), because they come from service specifications that
  * other hosts have written. */
-static bool has_valid_parts(struct backup_job *job)
+static bool validate_parts(struct backup_job *job)
 {
     for (uint32_t i = 0; i < job->order.parts_n; i++) {
         const struct backup_part *part = &job->order.parts[i];
@@ -69,7 +69,7 @@ bool backup_task_run(struct backup_job *job, struct buf *out)
     static bool (*const tasks[])(struct backup_job *) = {
         [BACKUP_TASK_PREPARE] = saving_prepare,    [BACKUP_TASK_CAPTURE] = saving_capture,
         [BACKUP_TASK_UPLOAD] = saving_upload,      [BACKUP_TASK_FETCH] = restoring_fetch,
-        [BACKUP_TASK_REPLACE] = restoring_replace, [BACKUP_TASK_SECRETS] = restoring_secrets};
+        [BACKUP_TASK_REPLACE] = restoring_replace, [BACKUP_TASK_SECRETS] = restoring_read_secrets};
 
     job->root = arena_printf(&job->mem, "%s/data/" BACKUPS_SERVICE, job->data);
     if (job->order.task == BACKUP_TASK_SWEEP)
@@ -79,7 +79,7 @@ bool backup_task_run(struct backup_job *job, struct buf *out)
     if (job->order.task == BACKUP_TASK_SNAPSHOTS)
         return ulid_is_zero(&job->order.snapshots.clone) ? pool_snapshots_run(job, out)
                                                          : pool_clone_run(job);
-    if (!has_valid_parts(job) || !open_workspace(job))
+    if (!validate_parts(job) || !open_workspace(job))
         return false;
     if (job->order.task == BACKUP_TASK_LIST)
         return restoring_list(job, out);

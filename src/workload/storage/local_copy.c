@@ -67,7 +67,7 @@ static bool scan_directory(struct local_copy_pass *p, int source, int copy, unsi
     errno = depth < DEPTH_MAX ? errno : ENAMETOOLONG;
     for (const struct dirent *e; ok && entries && (e = readdir(entries)) != NULL;) {
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
-            (depth == 0 && tree_scan_excludes(p->excluded, e->d_name)) ||
+            (depth == 0 && tree_scan_is_excluded(p->excluded, e->d_name)) ||
             fstatat(source, e->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0)
             continue;
         if (S_ISREG(st.st_mode)) {
@@ -128,7 +128,7 @@ bool local_copy_directory(struct local_copy_pass *p, const char *path, const cha
 {
     struct backup_job *job = p->job;
     int source = open(path, DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    int view = source >= 0 ? beneath_view(source) : -1;
+    int view = source >= 0 ? beneath_open_view(source) : -1;
     bool ok = view >= 0;
 
     p->bytes = 0;
@@ -161,7 +161,7 @@ static bool check_space(void *arg, uint64_t bytes)
 {
     struct local_copy_pass *p = arg;
 
-    if (backup_job_has_space(p->job, p->job->root, bytes, "the local copy"))
+    if (backup_job_check_space(p->job, p->job->root, bytes, "the local copy"))
         return true;
     if (p->live)
         (void)backup_job_remove(p->job, backup_job_path(p->job, BACKUP_COPY));
@@ -191,7 +191,7 @@ static bool copy_all(struct local_copy_pass *p)
 
 /* The copy is not synced, so after a power loss a file in it may have the right size and time but wrong contents.
  * The stamp is therefore valid only within one boot, and for the same parts. */
-static const char *identity_of(struct backup_job *job)
+static const char *format_stamp_scope(struct backup_job *job)
 {
     char boot[PROCFS_BOOT_ID_LEN + 1];
     const char *text;
@@ -207,7 +207,7 @@ static const char *identity_of(struct backup_job *job)
 
 bool local_copy_update(struct backup_job *job, bool strict)
 {
-    const char *identity = identity_of(job);
+    const char *identity = format_stamp_scope(job);
     const char *previous =
         strchr(arena_str(&job->mem, rundir_read(job->workspace, BACKUP_STAMP, &job->mem)), ' ');
     int64_t began_s = local_copy_stamp();

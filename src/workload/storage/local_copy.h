@@ -22,7 +22,7 @@ struct local_copy_pass {
     struct backup_job *job;
     bool live, strict;
     int64_t since_s;             /* files that have changed since then are copied */
-    const char *const *excluded; /* as for tree_scan_excludes(), at most 4 */
+    const char *const *excluded; /* as for tree_scan_is_excluded(), at most 4 */
     /* Called with the number of bytes about to be copied. To abort, it sets the job's error and returns false. */
     bool (*reserve)(void *arg, uint64_t bytes);
     void *arg;

@@ -85,15 +85,15 @@ static bool stop_instance(struct pausing *p, const struct run_state *state)
                        : 0;
 
     for (size_t i = 0; i < count; i++) {
-        enum procfs_run_state motion = procfs_run_state_of(all[i].pid);
+        enum procfs_run_state run_state = procfs_run_state_of(all[i].pid);
 
-        if (motion != PROCFS_STOPPED && !is_among(&p->targets, &all[i])) {
+        if (run_state != PROCFS_STOPPED && !is_among(&p->targets, &all[i])) {
             buf_append(&p->targets, &all[i], sizeof(all[i]));
             (void)send(p->to_guard, &all[i], sizeof(all[i]), MSG_NOSIGNAL);
             stopped = false;
         }
-        stopped =
-            stopped && (motion == PROCFS_STOPPED || (motion == PROCFS_IN_KERNEL && !settling));
+        stopped = stopped &&
+                  (run_state == PROCFS_STOPPED || (run_state == PROCFS_IN_KERNEL && !settling));
     }
     mem_free(all);
     return stopped;
@@ -103,25 +103,25 @@ static bool stop_instance(struct pausing *p, const struct run_state *state)
 static bool stop_all(struct pausing *p, struct backup_job *job)
 {
     struct run_state *states = arena_array(&job->mem, job->order.instances_n, sizeof(*states));
-    unsigned quiet = 0;
+    unsigned clean_passes = 0;
 
     for (uint32_t i = 0; i < job->order.instances_n; i++) {
         const char *id = arena_printf(&job->mem, "%s", ulid_text(&job->order.instances[i]).s);
 
-        if (!rundir_state(arena_printf(&job->mem, "%s/run/%s", job->data, id), &states[i],
-                          &job->mem))
+        if (!rundir_read_state(arena_printf(&job->mem, "%s/run/%s", job->data, id), &states[i],
+                               &job->mem))
             return backup_job_fail(job, "the instance %s has just started or ended", id);
     }
-    while (quiet < 2 && clock_now_us() < p->began_us + job->order.pause_ms * KITH_MS) {
+    while (clean_passes < 2 && clock_now_us() < p->began_us + job->order.pause_ms * KITH_MS) {
         bool stopped = true;
 
         for (uint32_t i = 0; i < job->order.instances_n; i++)
             stopped = stop_instance(p, &states[i]) && stopped;
-        quiet = stopped ? quiet + 1 : 0;
+        clean_passes = stopped ? clean_passes + 1 : 0;
         if (!stopped)
             usleep(RECHECK_US);
     }
-    return quiet == 2 || backup_job_fail(job, "the service's processes did not stop");
+    return clean_passes == 2 || backup_job_fail(job, "the service's processes did not stop");
 }
 
 bool pausing_begin(struct pausing *ret, struct backup_job *job)

@@ -58,7 +58,7 @@ bool pool_exists(struct backup_job *job)
     struct pool p;
 
     init_pool_paths(&p, job);
-    return access(p.image, F_OK) == 0 || is_btrfs(p.root) || pool_plain_read(&p);
+    return access(p.image, F_OK) == 0 || is_btrfs(p.root) || pool_plain_read_reason(&p);
 }
 
 /* Serializes mounts and resizes. Returns a descriptor that the caller closes, or -1. */
@@ -96,7 +96,7 @@ static bool create_image(struct pool *p)
                                                        NULL}};
 
     (void)unlink(draft);
-    bool ok = backup_job_has_space(job, p->parent_dir, FIRST_BYTES, "the pool") &&
+    bool ok = backup_job_check_space(job, p->parent_dir, FIRST_BYTES, "the pool") &&
               allocate_file(p, draft, FIRST_BYTES);
 
     if (ok && subprocess_run(&mkfs, &job->mem) != 0)
@@ -190,11 +190,12 @@ static bool ensure_pool(struct pool *p, bool create)
         return backup_job_fail(p->job, "the pool %s is missing", p->image);
     if (!is_absent(p->image))
         return ensure_btrfs(p);
-    const char *reason = is_absent(p->root) ? pool_plain_reason(p, is_btrfs(p->parent_dir)) : NULL;
+    const char *reason =
+        is_absent(p->root) ? pool_plain_detect_reason(p, is_btrfs(p->parent_dir)) : NULL;
 
     if (reason && !pool_plain_create(p, reason))
         return false;
-    p->fallback = pool_plain_read(p);
+    p->fallback = pool_plain_read_reason(p);
     if (!p->fallback)
         return ensure_btrfs(p);
     p->image = NULL;
@@ -210,8 +211,8 @@ bool pool_open(struct pool *p, struct backup_job *job, bool create)
 
     const char *path = arena_printf(&job->mem, "%s.lock", p->root);
 
-    p->users = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (p->users < 0 || flock(p->users, LOCK_SH) != 0)
+    p->lock_fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (p->lock_fd < 0 || flock(p->lock_fd, LOCK_SH) != 0)
         return fail_pool(p, "lock", path);
     int lock = lock_image(p);
     bool ok = lock >= 0 && ensure_pool(p, create);
@@ -223,7 +224,7 @@ bool pool_open(struct pool *p, struct backup_job *job, bool create)
 
 bool pool_remove_if_empty(struct pool *p)
 {
-    bool is_alone = flock(p->users, LOCK_EX | LOCK_NB) == 0;
+    bool is_alone = flock(p->lock_fd, LOCK_EX | LOCK_NB) == 0;
 
     if (backup_job_list(p->job, p->root).count > (p->fallback ? 1 : 0))
         return true;
@@ -275,7 +276,7 @@ static bool grow_image(struct pool *p, const struct stat *image, uint64_t lackin
     if (more && !(allocate_file(p, p->image, size + more) && resize_filesystem(p)))
         return false;
     return more >= lacking ||
-           backup_job_has_space(p->job, p->parent_dir, lacking - more, "the pool");
+           backup_job_check_space(p->job, p->parent_dir, lacking - more, "the pool");
 }
 
 /* mkfs.btrfs leaves one chunk of 8 MiB for metadata, and the kernel adds another only when that is full. Large extents
@@ -322,7 +323,7 @@ bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning)
     struct pool_space space;
 
     if (!p->image)
-        return !bytes || backup_job_has_space(p->job, p->root, bytes, "the pool");
+        return !bytes || backup_job_check_space(p->job, p->root, bytes, "the pool");
     int lock = lock_image(p);
     bool ok = lock >= 0 && reserve_in_image(p, bytes);
 
@@ -427,7 +428,7 @@ bool pool_subvolume_send(struct pool *p, const char *path, const char *parent, i
     return ioctl_and_close(p, open(path, DIRECTORY), BTRFS_IOC_SEND, &args, "send", path);
 }
 
-bool pool_subvolume_hold(const char *path)
+bool pool_subvolume_pin(const char *path)
 {
     int lock = open(path, DIRECTORY);
 

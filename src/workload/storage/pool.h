@@ -23,7 +23,7 @@ struct pool {
     const char *root;
     const char *image;    /* NULL: the pool is a directory of the host's own file system */
     const char *fallback; /* why it is a plain pool; NULL: it is btrfs */
-    int users;            /* a shared lock, which keeps the pool from being removed */
+    int lock_fd;          /* a shared lock, which keeps the pool from being removed */
     /* For read-only snapshots in a plain pool (pool_mirror.h): */
     bool writers_stopped; /* input: no service is writing */
     bool needs_pause;     /* result: the snapshot was not taken, and needs the services paused */
@@ -46,7 +46,7 @@ bool pool_subvolume_delete(struct pool *p, const char *path); /* if it exists */
 bool pool_subvolume_send(struct pool *p, const char *path, const char *parent, int out);
 /* Protects a subvolume from deletion until this process exits. Returns false, without setting a reason, if it does
  * not exist. */
-bool pool_subvolume_hold(const char *path);
+bool pool_subvolume_pin(const char *path);
 /* Returns false, without setting a reason, if the path is not a subvolume. */
 bool pool_subvolume_info(const char *path, struct btrfs_ioctl_get_subvol_info_args *ret);
 

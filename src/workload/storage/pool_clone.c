@@ -21,9 +21,9 @@ static bool has_space_for(struct pool_set *s, const char *source)
     struct subprocess du = {.argv = (const char *[]){"du", "-s", "-B1", "--", source, NULL}};
 
     return run_copy_tool(s->job, &du) &&
-           backup_job_has_space(s->job, s->pool.parent_dir,
-                                strtoull(arena_str(&s->job->mem, du.output), NULL, 10),
-                                "the clone");
+           backup_job_check_space(s->job, s->pool.parent_dir,
+                                  strtoull(arena_str(&s->job->mem, du.output), NULL, 10),
+                                  "the clone");
 }
 
 /* A copy that has failed is removed: the services need the space more. */
@@ -45,7 +45,7 @@ static bool copy_tree(struct backup_job *job, const char *source, const char *ta
 static bool copy_into_set(struct pool_set *s, const char *source, const char *draft)
 {
     struct backup_job *job = s->job;
-    const char *live = pool_set_live(s, &s->order->generation);
+    const char *live = pool_set_live_path(s, &s->order->generation);
     const char *target = pool_set_target(s, &s->order->volume);
 
     pool_layout_unlink(draft);
@@ -78,7 +78,7 @@ bool pool_clone_run(struct backup_job *job)
     s.directory = arena_printf(&job->mem, "%s/%s", s.pool.root, ulid_text(&to.set).s);
     if (access(path, F_OK) == 0)
         return true;
-    if (!pool_subvolume_hold(snapshot))
+    if (!pool_subvolume_pin(snapshot))
         return backup_job_fail(job, "%s is missing", snapshot);
     if (ulid_is_zero(&to.set) ? !has_space_for(&s, source) || !copy_tree(job, source, draft)
                               : !copy_into_set(&s, source, draft))

@@ -20,8 +20,8 @@ static bool is_leaving_pool(const struct pool_set *s)
 
 static char *path_in_live(struct pool_set *s, const char *prefix, const char *suffix)
 {
-    return arena_printf(&s->job->mem, "%s/%s%s%s", pool_set_live(s, &s->order->generation), prefix,
-                        ulid_text(&s->order->volume).s, suffix);
+    return arena_printf(&s->job->mem, "%s/%s%s%s", pool_set_live_path(s, &s->order->generation),
+                        prefix, ulid_text(&s->order->volume).s, suffix);
 }
 
 /* The private directory around the copy. A data directory belongs to its service's user, who must not reach it while
@@ -52,7 +52,7 @@ static bool is_converted(struct pool_set *s)
 /* The first generation of a set has the set's id. Any other one starts from a snapshot. */
 static bool ensure_generation(struct pool_set *s)
 {
-    const char *live = pool_set_live(s, &s->order->generation);
+    const char *live = pool_set_live_path(s, &s->order->generation);
 
     if (is_leaving_pool(s) || access(live, F_OK) == 0)
         return true;
@@ -68,7 +68,7 @@ static bool reserve_space(void *arg, uint64_t bytes)
     struct pool_set *s = arg;
 
     return is_leaving_pool(s)
-               ? backup_job_has_space(s->job, s->pool.parent_dir, bytes, "the volume")
+               ? backup_job_check_space(s->job, s->pool.parent_dir, bytes, "the volume")
                : pool_set_reserve(s, bytes);
 }
 

@@ -28,7 +28,7 @@ struct mirror {
 /* ---- the stamp: a file that records `since_s` ---- */
 
 /* The mirror may not have been synced, so its stamp is valid only within one boot. */
-static const char *identity_of(const struct mirror *m)
+static const char *format_stamp_scope(const struct mirror *m)
 {
     char boot[PROCFS_BOOT_ID_LEN + 1];
 
@@ -48,7 +48,7 @@ static bool read_stamp(struct mirror *m)
     int64_t since_s = strtoll(text, &text, 10);
     int64_t offset_us = strtoll(text, &text, 10);
 
-    if (strcmp(text, identity_of(m)) != 0 || clock_offset_us() < offset_us - KITH_SEC / 2)
+    if (strcmp(text, format_stamp_scope(m)) != 0 || clock_offset_us() < offset_us - KITH_SEC / 2)
         return backup_job_remove(m->job, arena_printf(&m->job->mem, "%s/" STAMP, m->directory));
     m->since_s = since_s;
     return true;
@@ -57,7 +57,7 @@ static bool read_stamp(struct mirror *m)
 static bool write_stamp(struct mirror *m, int64_t offset_us)
 {
     const char *text = arena_printf(&m->job->mem, "%" PRId64 " %" PRId64 "%s", m->since_s,
-                                    offset_us, identity_of(m));
+                                    offset_us, format_stamp_scope(m));
 
     return rundir_write(m->directory, STAMP, bytes_str(text), /* sync= */ false) == 0 ||
            backup_job_fail(m->job, "cannot write into %s: %s", m->directory, strerror(errno));
@@ -67,7 +67,7 @@ static bool write_stamp(struct mirror *m, int64_t offset_us)
 static bool is_current(const struct mirror *m)
 {
     return m->since_s &&
-           !tree_scan_changed(m->live, working_files, m->since_s * KITH_SEC, KITH_NEVER);
+           !tree_scan_has_changes(m->live, working_files, m->since_s * KITH_SEC, KITH_NEVER);
 }
 
 /* ---- passes ---- */
@@ -76,7 +76,7 @@ static bool check_space(void *arg, uint64_t bytes)
 {
     const struct mirror *m = arg;
 
-    return !bytes || backup_job_has_space(m->job, m->directory, bytes, "the snapshot");
+    return !bytes || backup_job_check_space(m->job, m->directory, bytes, "the snapshot");
 }
 
 static bool run_copy_pass(struct mirror *m, struct local_copy_pass *pass)
@@ -104,13 +104,13 @@ static bool copy_live(struct mirror *m)
 
 /* Copies while the services are paused or stopped, then checks that nothing was written meanwhile. The pause does
  * not reach every process: `kith exec` is one example. */
-static bool copy_at_rest(struct mirror *m)
+static bool copy_quiesced(struct mirror *m)
 {
     kith_time began_us = clock_wall_us();
 
     if (!run_copy_pass(m, &(struct local_copy_pass){.strict = true}))
         return false;
-    return !tree_scan_changed(m->live, working_files, began_us, clock_wall_us() + KITH_SEC) ||
+    return !tree_scan_has_changes(m->live, working_files, began_us, clock_wall_us() + KITH_SEC) ||
            backup_job_fail(m->job, "a process outside of its services has written to the volume "
                                    "during the snapshot");
 }
@@ -118,7 +118,7 @@ static bool copy_at_rest(struct mirror *m)
 static bool copy_paused(struct mirror *m)
 {
     struct pausing pause;
-    bool copied = pausing_begin(&pause, m->job) && copy_at_rest(m);
+    bool copied = pausing_begin(&pause, m->job) && copy_quiesced(m);
 
     if (pausing_end(&pause, m->job))
         return copied;
@@ -140,7 +140,7 @@ bool pool_mirror_update(struct pool *p, const char *live, const char *directory)
     if (is_current(&m))
         return true;
     if (p->writers_stopped)
-        return copy_at_rest(&m);
+        return copy_quiesced(&m);
     if (!copy_live(&m) || (clock_now_us() - began_us > SLOW_PASS_US && !copy_live(&m)))
         return false;
     p->needs_pause = !is_current(&m);

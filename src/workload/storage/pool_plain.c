@@ -27,7 +27,7 @@ static bool lacks_program(struct pool *p, const char *name)
 }
 
 /* Returns errno if `fd` is -1. Otherwise closes it and returns 0. */
-static int error_of(int fd)
+static int close_or_get_errno(int fd)
 {
     if (fd < 0)
         return errno;
@@ -39,7 +39,7 @@ static bool lacks_loop_device(struct pool *p)
 {
     int control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
     int number = control < 0 ? -1 : ioctl(control, LOOP_CTL_GET_FREE);
-    int error = error_of(
+    int error = close_or_get_errno(
         number < 0 ? -1
                    : open(arena_printf(&p->job->mem, "/dev/loop%d", number), O_RDONLY | O_CLOEXEC));
 
@@ -49,7 +49,7 @@ static bool lacks_loop_device(struct pool *p)
            error == EACCES;
 }
 
-const char *pool_plain_reason(struct pool *p, bool is_on_btrfs)
+const char *pool_plain_detect_reason(struct pool *p, bool is_on_btrfs)
 {
     if (geteuid() != 0)
         return "kithd does not run as root";
@@ -57,7 +57,7 @@ const char *pool_plain_reason(struct pool *p, bool is_on_btrfs)
         return "btrfs-progs is not installed";
     if (is_on_btrfs)
         return NULL;
-    int error = error_of(fsopen("btrfs", FSOPEN_CLOEXEC)); /* this loads the module */
+    int error = close_or_get_errno(fsopen("btrfs", FSOPEN_CLOEXEC)); /* this loads the module */
 
     if (error == ENODEV)
         return "the kernel has no btrfs";
@@ -68,14 +68,14 @@ const char *pool_plain_reason(struct pool *p, bool is_on_btrfs)
 
 /* ---- the pool ---- */
 
-static const char *pool_draft(struct pool *p)
+static const char *temp_pool_path(struct pool *p)
 {
     return arena_printf(&p->job->mem, "%s.new", p->root);
 }
 
 bool pool_plain_create(struct pool *p, const char *reason)
 {
-    const char *draft = pool_draft(p);
+    const char *draft = temp_pool_path(p);
 
     if (!backup_job_mkdir(p->job, draft))
         return false;
@@ -88,16 +88,16 @@ bool pool_plain_create(struct pool *p, const char *reason)
 
 void pool_plain_remove(struct pool *p)
 {
-    if (backup_job_remove(p->job, pool_draft(p)) && rename(p->root, pool_draft(p)) == 0)
-        (void)backup_job_remove(p->job, pool_draft(p));
+    if (backup_job_remove(p->job, temp_pool_path(p)) && rename(p->root, temp_pool_path(p)) == 0)
+        (void)backup_job_remove(p->job, temp_pool_path(p));
 }
 
-const char *pool_plain_read(struct pool *p)
+const char *pool_plain_read_reason(struct pool *p)
 {
     struct arena *mem = &p->job->mem;
     struct bytes reason = rundir_read(p->root, POOL_PLAIN_MARKER, mem);
 
-    return reason.len ? arena_str(mem, wire_text_make(mem, reason, POOL_RESULT_FALLBACK_MAX))
+    return reason.len ? arena_str(mem, wire_text_sanitize(mem, reason, POOL_RESULT_FALLBACK_MAX))
                       : NULL;
 }
 
@@ -162,7 +162,7 @@ bool pool_plain_snapshot(struct pool *p, const char *from, const char *path, boo
                pool_plain_link(p, arena_printf(&job->mem, "%s/d", mirror), path);
     uint64_t bytes = tree_scan_compare(job, from, /* old= */ NULL, /* settled_s= */ 0).bytes;
 
-    return discard_draft(p, path) && backup_job_has_space(job, p->root, bytes, "the volume") &&
+    return discard_draft(p, path) && backup_job_check_space(job, p->root, bytes, "the volume") &&
            copy_tree(p, "--reflink=auto", from, path);
 }
 

@@ -15,12 +15,12 @@
 #define POOL_PLAIN_DRAFT  "draft"
 
 /* Returns why this host cannot have a btrfs pool, if the cause is permanent. Otherwise NULL. */
-const char *pool_plain_reason(struct pool *p, bool is_on_btrfs);
+const char *pool_plain_detect_reason(struct pool *p, bool is_on_btrfs);
 /* These two are atomic. */
 bool pool_plain_create(struct pool *p, const char *reason);
 void pool_plain_remove(struct pool *p);
 /* Returns the reason recorded at creation, or NULL if there is no plain pool. */
-const char *pool_plain_read(struct pool *p);
+const char *pool_plain_read_reason(struct pool *p);
 
 /* Like pool_subvolume_snapshot(). `from` is a generation for a read-only snapshot, and a snapshot for a writable
  * one. */

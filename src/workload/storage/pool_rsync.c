@@ -35,26 +35,26 @@ struct header {
 static struct header build_header(struct pool_set *s, const char *snapshot,
                                   const struct ulid *parent)
 {
-    const char *old = ulid_is_zero(parent) ? NULL : pool_set_snapshot(s, parent);
+    const char *old = ulid_is_zero(parent) ? NULL : pool_set_snapshot_path(s, parent);
     struct btrfs_ioctl_get_subvol_info_args info;
     int64_t settled_s =
         old && pool_subvolume_info(old, &info) ? (int64_t)info.otime.sec - SETTLE_S : 0;
     struct tree_difference found = tree_scan_compare(s->job, snapshot, old, settled_s);
 
-    return (struct header){.method = found.same             ? METHOD_SAME
-                                     : found.hidden || !old ? METHOD_CHECKSUMS
-                                                            : METHOD_TIMES,
+    return (struct header){.method = found.same                      ? METHOD_SAME
+                                     : found.needs_checksums || !old ? METHOD_CHECKSUMS
+                                                                     : METHOD_TIMES,
                            .parent = *parent,
                            .bytes = found.bytes,
-                           .owners = geteuid() == 0  ? OWNERS_ANY
-                                     : found.foreign ? OWNERS_FOREIGN
-                                                     : OWNERS_SENDER};
+                           .owners = geteuid() == 0      ? OWNERS_ANY
+                                     : found.other_owner ? OWNERS_FOREIGN
+                                                         : OWNERS_SENDER};
 }
 
 bool pool_rsync_send(struct pool_set *s, const struct ulid *parent)
 {
     struct arena *mem = &s->job->mem;
-    const char *snapshot = pool_set_snapshot(s, &s->order->snapshot.id);
+    const char *snapshot = pool_set_snapshot_path(s, &s->order->snapshot.id);
     struct header h = build_header(s, snapshot, parent);
     /* The server command that run_client()'s rsync would start through a remote shell. The letters after the dot are
      * features of rsync 3.2. */
@@ -95,7 +95,7 @@ static const char *choose_basis(struct pool_set *s, const struct header *h)
     struct backup_entries all = backup_job_list(s->job, pool_set_path(s, "snap"));
 
     if (!ulid_is_zero(&h->parent))
-        return pool_set_snapshot(s, &h->parent);
+        return pool_set_snapshot_path(s, &h->parent);
     for (size_t i = all.count; i-- > 0;) {
         const char *snapshot = pool_set_path(s, "snap/%s/d", all.items[i].name);
 

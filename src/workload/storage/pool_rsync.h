@@ -13,7 +13,7 @@
  */
 #include "workload/storage/pool_set.h"
 
-/* `parent` is a snapshot that the receiver has too, or zero. The caller holds both (pool_subvolume_hold()). */
+/* `parent` is a snapshot that the receiver has too, or zero. The caller holds both (pool_subvolume_pin()). */
 bool pool_rsync_send(struct pool_set *s, const struct ulid *parent);
 /* `header` is the sender's line. On success SET/incoming/d is complete, but not synced. */
 bool pool_rsync_receive(struct pool_set *s, const char *header);

@@ -30,19 +30,19 @@ char *pool_set_path(struct pool_set *s, const char *format, ...)
     return text;
 }
 
-char *pool_set_live(struct pool_set *s, const struct ulid *generation)
+char *pool_set_live_path(struct pool_set *s, const struct ulid *generation)
 {
     return pool_set_path(s, POOL_LIVE "%s", ulid_text(generation).s);
 }
 
-char *pool_set_snapshot(struct pool_set *s, const struct ulid *id)
+char *pool_set_snapshot_path(struct pool_set *s, const struct ulid *id)
 {
     return pool_set_path(s, "snap/%s/d", ulid_text(id).s);
 }
 
 static void set_warning(struct pool_set *s, const char *text)
 {
-    s->result.warning = wire_text_make(&s->job->mem, bytes_str(text), POOL_RESULT_WARNING_MAX);
+    s->result.warning = wire_text_sanitize(&s->job->mem, bytes_str(text), POOL_RESULT_WARNING_MAX);
 }
 
 bool pool_set_reserve(struct pool_set *s, uint64_t bytes)
@@ -91,7 +91,7 @@ static bool points_into_set(struct pool_set *s, const char *link)
     return target && strncmp(target, ulid_text(&s->order->set).s, ULID_TEXT_LEN) == 0;
 }
 
-void pool_set_vacate(struct pool_set *s, const char *directory)
+void pool_set_unlink_dir(struct pool_set *s, const char *directory)
 {
     if (!points_into_set(s, directory))
         return;
@@ -99,7 +99,7 @@ void pool_set_vacate(struct pool_set *s, const char *directory)
     (void)unlink(directory);
 }
 
-void pool_set_unlink(struct pool_set *s)
+void pool_set_remove_links(struct pool_set *s)
 {
     struct backup_entries links = backup_job_list(
         s->job, arena_printf(&s->job->mem, "%s/" VOLUMES_SERVICE, s->pool.parent_dir));
@@ -109,13 +109,14 @@ void pool_set_unlink(struct pool_set *s)
             (void)unlink(links.items[i].path);
     }
     for (uint32_t k = 0; k < s->order->directories_n; k++)
-        pool_set_vacate(
+        pool_set_unlink_dir(
             s, pool_set_volume_path(s, &s->order->directories[k].volume, /* suffix= */ NULL));
 }
 
 bool pool_set_allow_traversal(struct pool_set *s)
 {
-    const char *paths[] = {s->pool.root, s->directory, pool_set_live(s, &s->order->generation)};
+    const char *paths[] = {s->pool.root, s->directory,
+                           pool_set_live_path(s, &s->order->generation)};
 
     for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++) {
         struct stat st;
@@ -140,7 +141,7 @@ static bool is_kept(const struct pool_order *order, const char *name)
     return kept;
 }
 
-void pool_set_prune(struct pool_set *s)
+void pool_set_prune_snapshots(struct pool_set *s)
 {
     struct backup_entries all = backup_job_list(s->job, pool_set_path(s, "snap"));
     unsigned stuck = 0;
@@ -184,7 +185,7 @@ static bool has_data(struct pool_set *s, const char *live)
 /* On btrfs, any change raises a subvolume's generation above the transaction that took the snapshot. */
 static bool is_unchanged(struct pool_set *s, const char *live)
 {
-    const char *base = pool_set_snapshot(s, &s->order->base);
+    const char *base = pool_set_snapshot_path(s, &s->order->base);
     struct btrfs_ioctl_get_subvol_info_args now, then;
 
     if (ulid_is_zero(&s->order->base) || access(base, F_OK) != 0)
@@ -217,7 +218,7 @@ static void report_retained(struct pool_set *s, const char *live)
     s->result.aside_volumes_n = n;
 }
 
-bool pool_set_tidy(struct pool_set *s)
+bool pool_set_prune_generations(struct pool_set *s)
 {
     struct backup_entries all = backup_job_list(s->job, s->directory);
 
@@ -225,9 +226,9 @@ bool pool_set_tidy(struct pool_set *s)
         const char *live = all.items[i].path;
 
         if (!bytes_starts(bytes_str(all.items[i].name), bytes_str(POOL_LIVE)) ||
-            strcmp(live, pool_set_live(s, &s->order->generation)) == 0)
+            strcmp(live, pool_set_live_path(s, &s->order->generation)) == 0)
             continue;
-        if (strcmp(live, pool_set_live(s, &s->order->superseded)) != 0 && has_data(s, live) &&
+        if (strcmp(live, pool_set_live_path(s, &s->order->superseded)) != 0 && has_data(s, live) &&
             !is_unchanged(s, live))
             report_retained(s, live);
         else if (!pool_subvolume_delete(&s->pool, live))

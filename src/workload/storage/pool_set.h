@@ -30,8 +30,8 @@ struct pool_set {
 /* A path in the set's directory. */
 char *pool_set_path(struct pool_set *s, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-char *pool_set_live(struct pool_set *s, const struct ulid *generation);
-char *pool_set_snapshot(struct pool_set *s, const struct ulid *id);
+char *pool_set_live_path(struct pool_set *s, const struct ulid *generation);
+char *pool_set_snapshot_path(struct pool_set *s, const struct ulid *id);
 
 /* pool_reserve(), with its warning in the result. */
 bool pool_set_reserve(struct pool_set *s, uint64_t bytes);
@@ -43,18 +43,18 @@ char *pool_set_volume_path(struct pool_set *s, const struct ulid *volume, const 
 /* Returns the link target for a volume in the order's generation, without POOL_LINK_PREFIX. */
 char *pool_set_target(struct pool_set *s, const struct ulid *volume);
 /* Removes a data directory's link if it points into this set, so that no later instance starts on outdated data. */
-void pool_set_vacate(struct pool_set *s, const char *directory);
+void pool_set_unlink_dir(struct pool_set *s, const char *directory);
 /* On a host that is not the home: removes the links of the data directories, and dangling links into this set. */
-void pool_set_unlink(struct pool_set *s);
+void pool_set_remove_links(struct pool_set *s);
 /* Lets services reach their data directories in the order's generation. */
 bool pool_set_allow_traversal(struct pool_set *s);
 
 /* Deletes all snapshots except order->snapshot and those in order->keep. */
-void pool_set_prune(struct pool_set *s);
+void pool_set_prune_snapshots(struct pool_set *s);
 /* Deletes a plain pool's mirror (pool_mirror.h), and the draft of an interrupted task. */
 bool pool_set_drop_mirror(struct pool_set *s);
 /* Deletes the other generations that are superseded, empty or unchanged. The rest are retained, and counted in
  * result.aside. */
-bool pool_set_tidy(struct pool_set *s);
+bool pool_set_prune_generations(struct pool_set *s);
 
 #endif

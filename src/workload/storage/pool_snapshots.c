@@ -27,7 +27,7 @@ static char *join_path(struct snapshot_task *s, const char *directory, const cha
     return arena_printf(&s->job->mem, "%s/%s", directory, name);
 }
 
-static char *path_of(struct snapshot_task *s, const struct ulid *id)
+static char *snapshot_path(struct snapshot_task *s, const struct ulid *id)
 {
     return join_path(s, s->saved, ulid_text(id).s);
 }
@@ -68,14 +68,14 @@ static bool write_label(struct snapshot_task *s, const char *subvolume, const st
 /* Replaces a snapshot left by an interrupted attempt, which may be outdated. */
 static bool create_snapshot(struct snapshot_task *s)
 {
-    const char *path = path_of(s, &s->order->create), *warning = NULL;
+    const char *path = snapshot_path(s, &s->order->create), *warning = NULL;
 
     return pool_reserve(&s->pool, 0, &warning) && backup_job_mkdir(s->job, s->saved) &&
            pool_subvolume_delete(&s->pool, path) &&
            pool_subvolume_snapshot(&s->pool, s->live, path, /* read_only= */ true);
 }
 
-static bool carry_over(struct snapshot_task *s, const struct backup_entry *entry)
+static bool copy_to_staged(struct snapshot_task *s, const struct backup_entry *entry)
 {
     struct subprocess cp = {.argv = (const char *[]){"cp", "--archive", "--reflink=auto", "--",
                                                      entry->path, s->staged, NULL}};
@@ -100,7 +100,7 @@ static bool match_volumes(struct snapshot_task *s)
     for (size_t i = 0; ok && i < now.count; i++) {
         if (now.items[i].name[0] != '.' &&
             access(join_path(s, s->staged, now.items[i].name), F_OK) != 0)
-            ok = carry_over(s, &now.items[i]);
+            ok = copy_to_staged(s, &now.items[i]);
     }
     return ok;
 }
@@ -110,7 +110,7 @@ static bool restore_snapshot(struct snapshot_task *s)
 {
     s->pool.writers_stopped = true;
     return create_snapshot(s) &&
-           pool_subvolume_snapshot(&s->pool, path_of(s, &s->order->source), s->staged,
+           pool_subvolume_snapshot(&s->pool, snapshot_path(s, &s->order->source), s->staged,
                                    /* read_only= */ false) &&
            match_volumes(s) && write_label(s, s->staged, &s->order->create) &&
            backup_job_sync(s->job, s->staged) &&
@@ -121,8 +121,8 @@ static bool restore_snapshot(struct snapshot_task *s)
 static void report_refusal(struct snapshot_task *s)
 {
     s->result.error =
-        wire_text_make(&s->job->mem, arena_bytes(&s->job->mem, buf_bytes(&s->job->why)),
-                       SNAPSHOT_RESULT_ERROR_MAX);
+        wire_text_sanitize(&s->job->mem, arena_bytes(&s->job->mem, buf_bytes(&s->job->why)),
+                           SNAPSHOT_RESULT_ERROR_MAX);
 }
 
 static bool change_generation(struct snapshot_task *s)
@@ -173,7 +173,7 @@ static bool run_order(struct snapshot_task *s)
     if (access(set, F_OK) == 0 && !backup_job_lock(s->job, set))
         return false;
     for (uint32_t k = 0; k < order->remove_n; k++) {
-        if (!pool_subvolume_delete(&s->pool, path_of(s, &order->remove[k])))
+        if (!pool_subvolume_delete(&s->pool, snapshot_path(s, &order->remove[k])))
             return false;
     }
     if (!pool_subvolume_delete(&s->pool, s->staged) ||

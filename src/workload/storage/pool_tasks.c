@@ -72,7 +72,7 @@ static bool link_volume(struct pool_set *s, const struct ulid *volume)
 static bool open_set(struct pool_set *s)
 {
     const struct pool_order *order = s->order;
-    const char *live = pool_set_live(s, &order->generation);
+    const char *live = pool_set_live_path(s, &order->generation);
 
     if (!pool_set_lock(s, /* create= */ false) || !pool_transfer_discard(s))
         return false;
@@ -80,7 +80,7 @@ static bool open_set(struct pool_set *s)
         return backup_job_fail(s->job, "%s is missing", live);
     if (access(live, F_OK) != 0 &&
         !(pool_set_reserve(s, 0) &&
-          pool_subvolume_snapshot(&s->pool, pool_set_snapshot(s, &order->snapshot.id), live,
+          pool_subvolume_snapshot(&s->pool, pool_set_snapshot_path(s, &order->snapshot.id), live,
                                   /* read_only= */ false)))
         return false;
     if (!pool_set_allow_traversal(s))
@@ -89,15 +89,15 @@ static bool open_set(struct pool_set *s)
         struct bytes name = order->directories[k].name;
 
         if (!volume_directory_is_current(name)) /* an empty one has replaced it */
-            pool_set_vacate(s, arena_printf(&s->job->mem, "%s/" BYTES_FMT "/" VOLUME_DIRECTORY_SLOT,
-                                            s->pool.parent_dir,
-                                            BYTES_ARG(volume_directory_service(name))));
+            pool_set_unlink_dir(
+                s, arena_printf(&s->job->mem, "%s/" BYTES_FMT "/" VOLUME_DIRECTORY_SLOT,
+                                s->pool.parent_dir, BYTES_ARG(volume_directory_service(name))));
     }
     for (uint32_t k = 0; k < order->volumes_n; k++) {
         if (!link_volume(s, &order->volumes[k]))
             return false;
     }
-    return pool_set_tidy(s);
+    return pool_set_prune_generations(s);
 }
 
 static void delete_retired(struct pool_set *s, const char *directory)
@@ -116,8 +116,8 @@ static void delete_retired(struct pool_set *s, const char *directory)
 static bool take_snapshot(struct pool_set *s)
 {
     const struct pool_order *order = s->order;
-    const char *live = pool_set_live(s, &order->generation);
-    const char *snapshot = pool_set_snapshot(s, &order->snapshot.id);
+    const char *live = pool_set_live_path(s, &order->generation);
+    const char *snapshot = pool_set_snapshot_path(s, &order->snapshot.id);
 
     if (!pool_set_lock(s, /* create= */ false))
         return false;
@@ -126,10 +126,10 @@ static bool take_snapshot(struct pool_set *s)
     for (uint32_t k = 0; k < order->directories_n; k++)
         (void)backup_job_remove(
             s->job, pool_set_volume_path(s, &order->directories[k].volume, POOL_RETIRED));
-    pool_set_prune(s);
+    pool_set_prune_snapshots(s);
     s->pool.writers_stopped = order->snapshot.final || !ulid_is_zero(&order->snapshot.move);
     s->result.snapshot = order->snapshot;
-    return pool_set_tidy(s) && pool_set_reserve(s, 0) &&
+    return pool_set_prune_generations(s) && pool_set_reserve(s, 0) &&
            backup_job_mkdir(s->job, pool_set_path(s, "snap")) &&
            backup_job_mkdir(s->job,
                             pool_set_path(s, "snap/%s", ulid_text(&order->snapshot.id).s)) &&
@@ -143,10 +143,10 @@ static bool drop_set(struct pool_set *s)
 {
     if (access(s->directory, F_OK) == 0) {
         if (!pool_set_lock(s, /* create= */ false) || !pool_transfer_discard(s) ||
-            !pool_set_tidy(s))
+            !pool_set_prune_generations(s))
             return false;
-        pool_set_unlink(s);
-        pool_set_prune(s);
+        pool_set_remove_links(s);
+        pool_set_prune_snapshots(s);
         if (!pool_set_drop_mirror(s))
             return false;
         if (rmdir(pool_set_path(s, "snap")) != 0 && errno != ENOENT)

@@ -35,27 +35,27 @@ static struct ulid read_parent(struct pool_set *s, char line[LINE_BYTES])
     read_line(line);
     for (int n = 0; n < OFFERS_MAX && ulid_parse(&id, bytes_str(line)) == 0; n++) {
         if (ulid_compare(&id, &best) > 0 && !ulid_equal(&id, &s->order->snapshot.id) &&
-            access(pool_set_snapshot(s, &id), F_OK) == 0)
+            access(pool_set_snapshot_path(s, &id), F_OK) == 0)
             best = id;
         read_line(line);
     }
-    return pool_subvolume_hold(pool_set_snapshot(s, &best)) ? best : (struct ulid){0};
+    return pool_subvolume_pin(pool_set_snapshot_path(s, &best)) ? best : (struct ulid){0};
 }
 
 bool pool_transfer_send(struct pool_set *s)
 {
     char kind[LINE_BYTES];
     struct ulid parent = read_parent(s, kind);
-    const char *snapshot = pool_set_snapshot(s, &s->order->snapshot.id);
+    const char *snapshot = pool_set_snapshot_path(s, &s->order->snapshot.id);
 
-    if (!pool_subvolume_hold(snapshot))
+    if (!pool_subvolume_pin(snapshot))
         return backup_job_fail(s->job, "the snapshot has been replaced by a newer one");
     if (s->pool.fallback || strcmp(kind, KIND_BTRFS) != 0)
         return pool_rsync_send(s, &parent);
     puts(KIND_BTRFS);
     fflush(stdout);
     return pool_subvolume_send(&s->pool, snapshot,
-                               ulid_is_zero(&parent) ? NULL : pool_set_snapshot(s, &parent),
+                               ulid_is_zero(&parent) ? NULL : pool_set_snapshot_path(s, &parent),
                                STDOUT_FILENO);
 }
 
@@ -155,12 +155,13 @@ bool pool_transfer_receive(struct pool_set *s)
 {
     if (!pool_set_lock(s, /* create= */ true) || !pool_set_drop_mirror(s))
         return false;
-    if (access(pool_set_snapshot(s, &s->order->snapshot.id), F_OK) != 0 && !receive_snapshot(s))
+    if (access(pool_set_snapshot_path(s, &s->order->snapshot.id), F_OK) != 0 &&
+        !receive_snapshot(s))
         return false;
-    if (!backup_job_sync(s->job, s->directory) || !pool_set_tidy(s))
+    if (!backup_job_sync(s->job, s->directory) || !pool_set_prune_generations(s))
         return false;
-    pool_set_unlink(s);
-    pool_set_prune(s);
+    pool_set_remove_links(s);
+    pool_set_prune_snapshots(s);
     s->result.snapshot = s->order->snapshot;
     return true;
 }

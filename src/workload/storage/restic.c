@@ -18,9 +18,9 @@
 
 /* The path uses this process's pid, because ssh closes the descriptors that it inherits. Returns NULL after setting
  * the job's error. */
-static const char *memory_file(struct backup_job *job, struct bytes content)
+static const char *create_memory_file(struct backup_job *job, struct bytes content)
 {
-    int fd = subprocess_file(content);
+    int fd = subprocess_create_memfd(content);
 
     if (fd >= 0)
         return arena_printf(&job->mem, "/proc/%d/fd/%d", (int)getpid(), fd);
@@ -33,8 +33,10 @@ static bool set_ssh_command(struct restic *r, const struct backup_target *target
                             const struct backup_credentials *keys)
 {
     struct backup_job *job = r->job;
-    const char *key = keys->private_key ? memory_file(job, bytes_str(keys->private_key)) : "";
-    const char *hosts = keys->known_hosts ? memory_file(job, bytes_str(keys->known_hosts)) : "";
+    const char *key =
+        keys->private_key ? create_memory_file(job, bytes_str(keys->private_key)) : "";
+    const char *hosts =
+        keys->known_hosts ? create_memory_file(job, bytes_str(keys->known_hosts)) : "";
     struct buf text = {0};
 
     if (!key || !hosts)
@@ -92,7 +94,7 @@ bool restic_open(struct restic *ret, struct backup_job *job)
     error = backup_credentials_parse(&keys, target.kind, job->order.credentials, &job->mem);
     if (error)
         return backup_job_fail(job, "the secret under `credentials` %s", error);
-    const char *password = memory_file(job, job->order.password);
+    const char *password = create_memory_file(job, job->order.password);
 
     if (password)
         set_env(ret, password, &keys);
@@ -100,7 +102,7 @@ bool restic_open(struct restic *ret, struct backup_job *job)
 }
 
 /* The rest of the last line that has `start`; NULL: there is none. */
-static const char *line_with(const char *text, const char *start, struct arena *mem)
+static const char *find_last_line(const char *text, const char *start, struct arena *mem)
 {
     const char *at = NULL;
 
@@ -116,8 +118,8 @@ static const char *line_with(const char *text, const char *start, struct arena *
 static bool fail_restic(struct restic *r, const struct subprocess *p)
 {
     struct arena *mem = &r->job->mem;
-    const char *ssh = line_with(p->errors, "subprocess ssh: ", mem);
-    const char *fatal = line_with(p->errors, "Fatal: ", mem);
+    const char *ssh = find_last_line(p->errors, "subprocess ssh: ", mem);
+    const char *fatal = find_last_line(p->errors, "Fatal: ", mem);
 
     if (p->status < 0 || p->status == SUBPROCESS_ABSENT)
         return backup_job_fail(r->job, "%s", subprocess_reason(p, mem));
@@ -127,7 +129,7 @@ static bool fail_restic(struct restic *r, const struct subprocess *p)
                                "the repository was created with",
                                r->repository);
     /* After errors in single files, the last line only counts them. */
-    const char *first = line_with(p->errors, "ignoring error for ", mem);
+    const char *first = find_last_line(p->errors, "ignoring error for ", mem);
 
     if (first && fatal && !ssh)
         return backup_job_fail(
@@ -210,7 +212,7 @@ static bool read_snapshot(struct restic_snapshot *ret, const json_t *object, str
     return true;
 }
 
-static int by_time(const void *a, const void *b)
+static int compare_by_time(const void *a, const void *b)
 {
     const struct restic_snapshot *x = a, *y = b;
 
@@ -243,13 +245,13 @@ bool restic_list(struct restic *r, struct restic_snapshots *ret)
         ok = read_snapshot(&items[ret->count], json_array_get(list, ret->count), &r->job->mem);
     json_decref(list);
     if (ok && ret->count)
-        qsort(items, ret->count, sizeof(*items), by_time);
+        qsort(items, ret->count, sizeof(*items), compare_by_time);
     ret->items = items;
     return ok || backup_job_fail(r->job, "cannot read restic's list of snapshots");
 }
 
-const struct restic_snapshot *restic_newest(const struct restic_snapshots *all, const char *host,
-                                            int64_t until_ms)
+const struct restic_snapshot *restic_find_newest(const struct restic_snapshots *all,
+                                                 const char *host, int64_t until_ms)
 {
     for (size_t i = all->count; i-- > 0;) {
         if (strcmp(all->items[i].host, host) == 0 &&
@@ -259,7 +261,7 @@ const struct restic_snapshot *restic_newest(const struct restic_snapshots *all, 
     return NULL;
 }
 
-const struct backup_part *restic_part(const struct restic_snapshot *s, struct bytes name)
+const struct backup_part *restic_find_part(const struct restic_snapshot *s, struct bytes name)
 {
     for (uint32_t i = 0; i < s->parts_n; i++) {
         if (bytes_equal(s->parts[i].name, name))

@@ -45,10 +45,10 @@ struct restic_snapshots {
 bool restic_list(struct restic *r, struct restic_snapshots *ret);
 
 /* Returns the newest snapshot with this host name, or NULL. A nonzero `until_ms` excludes later ones. */
-const struct restic_snapshot *restic_newest(const struct restic_snapshots *all, const char *host,
-                                            int64_t until_ms);
+const struct restic_snapshot *restic_find_newest(const struct restic_snapshots *all,
+                                                 const char *host, int64_t until_ms);
 /* Finds one of the snapshot's parts (directories) by name. Returns NULL if there is none. */
-const struct backup_part *restic_part(const struct restic_snapshot *s, struct bytes name);
+const struct backup_part *restic_find_part(const struct restic_snapshot *s, struct bytes name);
 /* The host name of the job's slot. */
 const char *restic_host(struct backup_job *job);
 

@@ -121,7 +121,8 @@ static const struct restic_snapshot *choose_snapshot(struct backup_job *job,
 {
     if (job->order.snapshot.len)
         return find_by_id(job, all);
-    const struct restic_snapshot *found = restic_newest(all, restic_host(job), job->order.at_ms);
+    const struct restic_snapshot *found =
+        restic_find_newest(all, restic_host(job), job->order.at_ms);
 
     if (!found)
         backup_job_fail(job, "there is no backup of this slot%s%s: `kith backups ls` lists them",
@@ -130,7 +131,7 @@ static const struct restic_snapshot *choose_snapshot(struct backup_job *job,
     return found;
 }
 
-static const char *names_of(const struct backup_part *parts, uint32_t n, struct arena *mem)
+static const char *join_part_names(const struct backup_part *parts, uint32_t n, struct arena *mem)
 {
     const char *text = "";
 
@@ -144,12 +145,13 @@ static bool check_parts_match(struct backup_job *job, const struct restic_snapsh
     bool same = s->parts_n == job->order.parts_n;
 
     for (uint32_t i = 0; i < job->order.parts_n; i++)
-        same = same && restic_part(s, job->order.parts[i].name);
-    return same || backup_job_fail(job,
-                                   "the snapshot %.*s has %s, but the service has %s: give it the "
-                                   "volumes of that time, or use restic itself",
-                                   SHORT_ID, s->id, names_of(s->parts, s->parts_n, &job->mem),
-                                   names_of(job->order.parts, job->order.parts_n, &job->mem));
+        same = same && restic_find_part(s, job->order.parts[i].name);
+    return same ||
+           backup_job_fail(job,
+                           "the snapshot %.*s has %s, but the service has %s: give it the "
+                           "volumes of that time, or use restic itself",
+                           SHORT_ID, s->id, join_part_names(s->parts, s->parts_n, &job->mem),
+                           join_part_names(job->order.parts, job->order.parts_n, &job->mem));
 }
 
 static bool reserve_space(struct backup_job *job, const struct restore_paths *paths, uint64_t bytes)
@@ -158,7 +160,7 @@ static bool reserve_space(struct backup_job *job, const struct restore_paths *pa
     struct pool pool;
 
     if (!paths->live)
-        return backup_job_has_space(job, job->root, bytes, "the snapshot");
+        return backup_job_check_space(job, job->root, bytes, "the snapshot");
     return pool_open(&pool, job, /* create= */ false) && pool_reserve(&pool, bytes, &warning);
 }
 
@@ -304,7 +306,7 @@ bool restoring_replace(struct backup_job *job)
         return false;
     if (job->order.discard && !paths.live)
         return backup_job_remove(job, paths.previous);
-    job->result.text = wire_text_make(
+    job->result.text = wire_text_sanitize(
         &job->mem, bytes_str(paths.live ? move_out_of_live(job, &paths) : paths.previous),
         BACKUP_RESULT_TEXT_MAX);
     return true;
@@ -317,12 +319,12 @@ static struct snapshot_info describe_snapshot(const struct restic_snapshot *s, s
     struct bytes *parts = arena_array(mem, s->parts_n, sizeof(*parts));
 
     for (uint32_t i = 0; i < s->parts_n; i++)
-        parts[i] = wire_text_make(mem, s->parts[i].name, SNAPSHOT_INFO_PARTS_MAX);
+        parts[i] = wire_text_sanitize(mem, s->parts[i].name, SNAPSHOT_INFO_PARTS_MAX);
     return (struct snapshot_info){
         .id = bytes_of(s->id, strnlen(s->id, SHORT_ID)),
         .time_ms = s->time_ms,
-        .slot = wire_text_make(mem, bytes_str(s->host + strlen(RESTIC_SLOT_PREFIX)),
-                               SNAPSHOT_INFO_SLOT_MAX),
+        .slot = wire_text_sanitize(mem, bytes_str(s->host + strlen(RESTIC_SLOT_PREFIX)),
+                                   SNAPSHOT_INFO_SLOT_MAX),
         .parts = parts,
         .parts_n = s->parts_n};
 }
@@ -347,14 +349,14 @@ bool restoring_list(struct backup_job *job, struct buf *out)
     return true;
 }
 
-bool restoring_secrets(struct backup_job *job)
+bool restoring_read_secrets(struct backup_job *job)
 {
     struct restic_snapshots all;
     struct restic r;
 
     if (!list_repository(&r, &all, job))
         return false;
-    const struct restic_snapshot *s = restic_newest(&all, RESTIC_SECRETS, /* until_ms= */ 0);
+    const struct restic_snapshot *s = restic_find_newest(&all, RESTIC_SECRETS, /* until_ms= */ 0);
 
     if (!s)
         return true;

@@ -12,6 +12,6 @@ bool restoring_replace(struct backup_job *job);
 /* Appends a snapshot_list. */
 bool restoring_list(struct backup_job *job, struct buf *out);
 /* Reads the newest backup of the secrets, if there is one, into job->result. */
-bool restoring_secrets(struct backup_job *job);
+bool restoring_read_secrets(struct backup_job *job);
 
 #endif

@@ -59,7 +59,7 @@ static bool is_same_data(const struct backup_order *order, const struct restic_s
     bool shares = false;
 
     for (uint32_t i = 0; i < order->parts_n; i++) {
-        const struct backup_part *previous = restic_part(last, order->parts[i].name);
+        const struct backup_part *previous = restic_find_part(last, order->parts[i].name);
 
         if (previous && !ulid_equal(&previous->id, &order->parts[i].id))
             return false;
@@ -79,7 +79,7 @@ static bool run_before_hook(struct backup_job *job)
                              .timeout_ms = hook->timeout_ms};
     char **argv, **env;
 
-    if (!exec_plan(&plan, &argv, &env, &job->mem))
+    if (!exec_plan_build(&plan, &argv, &env, &job->mem))
         return backup_job_fail(job, "the instance has ended before its command could run");
     struct subprocess command = {.argv = (const char *const *)argv,
                                  .env = env,
@@ -106,7 +106,8 @@ bool saving_prepare(struct backup_job *job)
 
     if (!restic_open(&r, job) || !open_or_create(&r, &all))
         return false;
-    const struct restic_snapshot *last = restic_newest(&all, restic_host(job), /* until_ms= */ 0);
+    const struct restic_snapshot *last =
+        restic_find_newest(&all, restic_host(job), /* until_ms= */ 0);
 
     if (last && !job->order.may_differ && !is_same_data(&job->order, last))
         return backup_job_fail(
@@ -142,8 +143,8 @@ static bool read_snapshot_id(struct backup_job *job, struct bytes output)
     const char *id = json_string_value(json_object_get(summary, "snapshot_id"));
 
     if (id)
-        job->result.snapshot = wire_text_make(&job->mem, bytes_of(id, strnlen(id, SHORT_ID)),
-                                              BACKUP_RESULT_SNAPSHOT_MAX);
+        job->result.snapshot = wire_text_sanitize(&job->mem, bytes_of(id, strnlen(id, SHORT_ID)),
+                                                  BACKUP_RESULT_SNAPSHOT_MAX);
     json_decref(summary);
     return job->result.snapshot.len || backup_job_fail(job, "restic has reported no snapshot");
 }
@@ -183,7 +184,7 @@ static bool save_secrets(struct restic *r)
         .argv = (const char *[]){"backup", "--quiet", "--stdin", "--host=" RESTIC_SECRETS,
                                  "--stdin-filename=" RESTIC_SECRETS_FILE, NULL},
         .cwd = "/",
-        .input = subprocess_file(
+        .input = subprocess_create_memfd(
             secrets_file_write(job->order.secrets, job->order.secrets_n, &job->mem))};
 
     if (call.input < 0)
@@ -224,9 +225,9 @@ bool saving_upload(struct backup_job *job)
         return false;
     if (!apply_retention(&r))
         job->result.text =
-            wire_text_make(&job->mem,
-                           bytes_str(arena_printf(&job->mem, "old backups were not removed: %s",
-                                                  buf_cstr(&job->why))),
-                           BACKUP_RESULT_TEXT_MAX);
+            wire_text_sanitize(&job->mem,
+                               bytes_str(arena_printf(&job->mem, "old backups were not removed: %s",
+                                                      buf_cstr(&job->why))),
+                               BACKUP_RESULT_TEXT_MAX);
     return true;
 }

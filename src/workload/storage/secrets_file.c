@@ -27,7 +27,7 @@ static bool read_secret(struct backup_secret *ret, const char *name, const json_
     struct bytes encoded = bytes_of(json_string_value(value), json_string_length(value));
 
     ret->name = arena_bytes(mem, bytes_str(name));
-    return label_ok(ret->name) && json_is_string(value) &&
+    return label_is_valid(ret->name) && json_is_string(value) &&
            base64_read_copy(&ret->value, encoded, BASE64_STANDARD, mem) &&
            ret->value.len <= BACKUP_SECRET_VALUE_MAX;
 }

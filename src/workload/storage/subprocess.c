@@ -187,7 +187,7 @@ const char *subprocess_reason(const struct subprocess *p, struct arena *mem)
     return arena_printf(mem, "exit status %d", p->status);
 }
 
-int subprocess_file(struct bytes content)
+int subprocess_create_memfd(struct bytes content)
 {
     int fd = memfd_create("kith-backup", MFD_CLOEXEC);
 

@@ -4,7 +4,7 @@
 #include "lib/base/arena.h"
 #include "lib/os/spawn.h"
 
-#define SUBPROCESS_ABSENT    SPAWN_ABSENT
+#define SUBPROCESS_ABSENT    SPAWN_EXEC_FAILED
 #define SUBPROCESS_TIMED_OUT (-1)
 #define SUBPROCESS_OVERFLOW  (-2) /* it has printed more than `output_max` */
 
@@ -38,6 +38,6 @@ int subprocess_run(struct subprocess *p, struct arena *mem);
 const char *subprocess_reason(const struct subprocess *p, struct arena *mem);
 
 /* Returns a close-on-exec memfd with this content and mode 0600, positioned at its start, or -1 with errno. */
-int subprocess_file(struct bytes content);
+int subprocess_create_memfd(struct bytes content);
 
 #endif

@@ -25,7 +25,7 @@ struct walk {
     struct tree_difference found;
 };
 
-bool tree_scan_excludes(const char *const *patterns, const char *name)
+bool tree_scan_is_excluded(const char *const *patterns, const char *name)
 {
     for (; patterns && *patterns; patterns++) {
         if (fnmatch(*patterns, name, 0) == 0)
@@ -57,7 +57,7 @@ static bool walk_tree(struct walk *w, int dir, int old, unsigned depth)
         const char *name = e->d_name;
 
         if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
-            (depth == 0 && tree_scan_excludes(w->excluded, name)))
+            (depth == 0 && tree_scan_is_excluded(w->excluded, name)))
             continue;
         ok = fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
              (S_ISDIR(st.st_mode) ? walk_tree(w, open_below(dir, name, DIRECTORY),
@@ -89,8 +89,8 @@ static bool is_out_of_range(struct walk *w, int dir, int old, const char *name,
     return changed_us < w->from_us || changed_us > w->until_us;
 }
 
-bool tree_scan_changed(const char *path, const char *const *excluded, kith_time from_us,
-                       kith_time until_us)
+bool tree_scan_has_changes(const char *path, const char *const *excluded, kith_time from_us,
+                           kith_time until_us)
 {
     struct walk w = {
         .excluded = excluded, .visit = is_out_of_range, .from_us = from_us, .until_us = until_us};
@@ -100,19 +100,19 @@ bool tree_scan_changed(const char *path, const char *const *excluded, kith_time 
 
 /* ---- two trees ---- */
 
-static bool same_time(struct timespec a, struct timespec b)
+static bool is_same_time(struct timespec a, struct timespec b)
 {
     return a.tv_sec == b.tv_sec && a.tv_nsec == b.tv_nsec;
 }
 
-static bool same_inode(const struct walk *w, const struct stat *a, const struct stat *b)
+static bool is_same_inode(const struct walk *w, const struct stat *a, const struct stat *b)
 {
     return a->st_ino == b->st_ino &&
            (a->st_dev == b->st_dev ||
-            (same_time(a->st_ctim, b->st_ctim) && a->st_ctim.tv_sec < w->settled_s));
+            (is_same_time(a->st_ctim, b->st_ctim) && a->st_ctim.tv_sec < w->settled_s));
 }
 
-static bool same_contents(int dir, int old, const char *name)
+static bool has_same_contents(int dir, int old, const char *name)
 {
     int a = open_below(dir, name, O_RDONLY), b = open_below(old, name, O_RDONLY);
     bool same = a >= 0 && b >= 0;
@@ -129,23 +129,23 @@ static bool same_contents(int dir, int old, const char *name)
 
 static bool compare_file(struct walk *w, int dir, int old, const char *name, const struct stat *st)
 {
-    struct stat then;
+    struct stat old_st;
 
-    w->found.foreign |= st->st_uid != w->uid || st->st_gid != w->gid;
+    w->found.other_owner |= st->st_uid != w->uid || st->st_gid != w->gid;
     if (!S_ISREG(st->st_mode))
         return true;
-    if (old >= 0 && fstatat(old, name, &then, AT_SYMLINK_NOFOLLOW) == 0 &&
-        then.st_size == st->st_size && same_time(then.st_mtim, st->st_mtim)) {
-        if (same_inode(w, st, &then) || same_contents(dir, old, name))
+    if (old >= 0 && fstatat(old, name, &old_st, AT_SYMLINK_NOFOLLOW) == 0 &&
+        old_st.st_size == st->st_size && is_same_time(old_st.st_mtim, st->st_mtim)) {
+        if (is_same_inode(w, st, &old_st) || has_same_contents(dir, old, name))
             return true;
-        w->found.hidden = true;
+        w->found.needs_checksums = true;
     }
     w->differs = true;
     w->found.bytes += (uint64_t)st->st_blocks * 512;
     return true;
 }
 
-static bool same_attributes(struct backup_job *job, const char *path, const char *old)
+static bool has_same_attributes(struct backup_job *job, const char *path, const char *old)
 {
     struct subprocess rsync = {
         .argv = (const char *[]){"rsync", "-aHAX", "--numeric-ids", "--delete",
@@ -163,8 +163,8 @@ struct tree_difference tree_scan_compare(struct backup_job *job, const char *pat
         .visit = compare_file, .settled_s = settled_s, .uid = geteuid(), .gid = getegid()};
 
     if (!walk_tree(&w, open_top(path), open_top(old), /* depth= */ 0))
-        w.found.hidden = w.found.foreign = true;
+        w.found.needs_checksums = w.found.other_owner = true;
     else
-        w.found.same = old && !w.differs && same_attributes(job, path, old);
+        w.found.same = old && !w.differs && has_same_attributes(job, path, old);
     return w.found;
 }

@@ -4,17 +4,17 @@
 #include "workload/storage/backup_job.h"
 
 /* Whether a top-level name matches one of these patterns of fnmatch(3). The list ends with NULL, or is NULL. */
-bool tree_scan_excludes(const char *const *patterns, const char *name);
+bool tree_scan_is_excluded(const char *const *patterns, const char *name);
 
 /* Whether the status change time of any inode is in this range of the wall clock. The tree may be in use. */
-bool tree_scan_changed(const char *path, const char *const *excluded, kith_time from_us,
-                       kith_time until_us);
+bool tree_scan_has_changes(const char *path, const char *const *excluded, kith_time from_us,
+                           kith_time until_us);
 
 struct tree_difference {
-    uint64_t bytes; /* on disk, of the files that are new or have changed */
-    bool hidden;    /* a file has changed, but has the same size and modification time */
-    bool foreign;   /* something has another owner or group than this process */
-    bool same;      /* nothing differs, including owners, modes, times and extended attributes */
+    uint64_t bytes;       /* on disk, of the files that are new or have changed */
+    bool needs_checksums; /* a file has changed, but has the same size and modification time */
+    bool other_owner;     /* something has another owner or group than this process */
+    bool same; /* nothing differs, including owners, modes, times and extended attributes */
 };
 
 /*

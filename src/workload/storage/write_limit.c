@@ -43,12 +43,12 @@ static bool limit_by_mounts(const char *directory)
     if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
         return errno == EPERM || errno == EACCES || errno == EINVAL;
     int dir = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int view = dir < 0 ? -1 : beneath_view(dir);
+    int view = dir < 0 ? -1 : beneath_open_view(dir);
 
     if (view < 0)
         return false;
     if (move_mount(view, "", dir, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) != 0)
-        /* beneath_view() fell back to the plain directory. */
+        /* beneath_open_view() fell back to the plain directory. */
         return errno == ENOSYS || errno == EINVAL || errno == EPERM;
     return mount_setattr(AT_FDCWD, "/", AT_RECURSIVE, &read_only, sizeof(read_only)) == 0 &&
            mount_setattr(view, "", AT_EMPTY_PATH | AT_RECURSIVE,

@@ -52,9 +52,9 @@ static void print_authority(struct buf *out, const struct mesh_authority *a)
     struct mesh_authority_row row;
     struct arena mem = {0};
 
-    keys_sign_pair(&identity, &seed);
+    keys_make_sign_pair(&identity, &seed);
     mesh_authority_make_row(&row, a, &cluster, &identity, &mem);
-    mesh_authority_certificate(out, &row, &a->node);
+    mesh_authority_write_cert(out, &row, &a->node);
     arena_deinit(&mem);
 }
 
@@ -76,7 +76,7 @@ static struct mesh_peer peer_of(const struct ulid *id, struct arena *mem)
     struct mesh_authority a;
     struct sign_pair identity;
 
-    keys_sign_pair(&identity, &seed);
+    keys_make_sign_pair(&identity, &seed);
     mesh_authority_derive(&a, id, &seed);
     mesh_authority_make_row(&ret.authority, &a, &cluster, &identity, mem);
     ret.identity = identity.public_key;
@@ -129,9 +129,9 @@ static void write_proxy_files(const struct mesh_authority *self, const char *net
     struct buf text = {0};
 
     take(&m, self, net, hosts, instances);
-    for (uint32_t i = haproxy_tls_files(&files, &m, time(NULL), &mem); i-- > 0;)
+    for (uint32_t i = haproxy_tls_build_files(&files, &m, time(NULL), &mem); i-- > 0;)
         write_file(files[i].name, files[i].text);
-    haproxy_config(&text, &m, &(struct haproxy_setup){0});
+    haproxy_write_config(&text, &m, &(struct haproxy_setup){0});
     write_file(bytes_str(HAPROXY_FILE), buf_bytes(&text));
     buf_deinit(&text);
     arena_deinit(&mem);
@@ -146,17 +146,17 @@ static void print_forged(struct buf *out, const struct mesh_authority *a, const 
     struct mesh_domain domain = mesh_domain(&a->node);
 
     buf_printf(&uri, "spiffe://%s/x", domain.s); /* which is its own */
-    x509_secret(&secret, &a->seed);
+    x509_write_private_key(&secret, &a->seed);
     armor_write(out, X509_KEY_LABEL, buf_bytes(&secret));
-    x509_body(&body, &(struct x509){.issuer = bytes_of(domain.s, ULID_TEXT_LEN),
-                                    .subject = bytes_str(common),
-                                    .issuer_key = &a->pair.public_key,
-                                    .key = &a->pair.public_key,
-                                    .until_s = X509_NO_EXPIRY,
-                                    .dns = bytes_str(dns),
-                                    .uri = buf_bytes(&uri)});
+    x509_write_body(&body, &(struct x509){.issuer = bytes_of(domain.s, ULID_TEXT_LEN),
+                                          .subject = bytes_str(common),
+                                          .issuer_key = &a->pair.public_key,
+                                          .key = &a->pair.public_key,
+                                          .until_s = X509_NO_EXPIRY,
+                                          .dns = bytes_str(dns),
+                                          .uri = buf_bytes(&uri)});
     keys_sign_plain(signature, buf_bytes(&body), &a->pair);
-    x509_certificate(&whole, buf_bytes(&body), signature);
+    x509_write_certificate(&whole, buf_bytes(&body), signature);
     armor_write(out, X509_LABEL, buf_bytes(&whole));
     buf_deinit(&secret);
     buf_deinit(&body);
@@ -192,7 +192,7 @@ int main(int argc, char **argv)
             who.life_s = (uint32_t)strtoul(argv[5], NULL, 10);
             (void)mesh_identity_issue(&out, &who, &a, time(NULL));
         } else {
-            mesh_identity_name(&out, &who, &node);
+            mesh_identity_write_name(&out, &who, &node);
         }
     }
     (void)fwrite(out.data, 1, out.len, stdout);

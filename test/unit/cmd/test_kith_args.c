@@ -110,10 +110,10 @@ static void a_flag_shows_as_it_is_written(void **state)
     (void)state;
     struct buf out = {0};
 
-    args_flag_text(&out, FLAG_ADDR);
+    args_print_flag(&out, FLAG_ADDR);
     assert_string_equal(buf_cstr(&out), "-a, --addr ADDR");
     buf_reset(&out);
-    args_flag_text(&out, FLAG_ALL);
+    args_print_flag(&out, FLAG_ALL);
     assert_string_equal(buf_cstr(&out), "--all");
     buf_deinit(&out);
 }

@@ -281,7 +281,7 @@ static void auto_selects_the_only_address(void **state)
     struct line l;
     char *all;
     struct arena mem = {0};
-    const char *own = own_addr_only(&mem, &all);
+    const char *own = own_addr_find_single(&mem, &all);
     READ(&l, "--bind", "auto");
     if (own != NULL) {
         assert_int_equal(l.rc, 0);
@@ -378,7 +378,7 @@ static void help_names_every_flag(void **state)
     READ(&l, "--help");
     assert_int_equal(l.rc, 0);
     assert_true(l.flags.help);
-    flags_help(&l.why);
+    flags_print_help(&l.why);
     assert_non_null(strstr(buf_cstr(&l.why), "--advertise"));
     done(&l);
 }
@@ -466,7 +466,7 @@ static void dns_listens_on_the_default_or_configured_address(void **state)
     assert_memory_equal(l.flags.dns.domains[0].name, "\4kith", 6);
     assert_int_equal(l.flags.dns.ttl_s, 1);
     assert_int_equal(l.flags.dns.rate, DNS_RATE);
-    assert_false(l.flags.dns.near || l.flags.dns.rate_own);
+    assert_false(l.flags.dns.nearest_first || l.flags.dns.limit_local);
     done(&l);
     READ(&l, "--dns=10.0.0.1:53", "--dns=[::1]:53", "--dns-domain=svc.example.com", "--dns-consul",
          "--dns-ttl=30s", "--dns-order=near", "--dns-rate=0");
@@ -476,7 +476,7 @@ static void dns_listens_on_the_default_or_configured_address(void **state)
     assert_memory_equal(l.flags.dns.domains[1].name, "\6consul", 8);
     assert_int_equal(l.flags.dns.ttl_s, 30);
     assert_int_equal(l.flags.dns.rate, 0);
-    assert_true(l.flags.dns.near && l.flags.dns.rate_own);
+    assert_true(l.flags.dns.nearest_first && l.flags.dns.limit_local);
     done(&l);
     READ(&l, "--dns=none", "--dns-forward=10.0.0.53", "--dns-forward=10.0.0.54:5353",
          "--dns-forward=2001:db8::1");

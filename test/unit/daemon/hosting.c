@@ -18,7 +18,7 @@ void host_open(struct host *h)
     h->config.data = h->data;
     h->config.kith_run = KITH_RUN;
     struct procs *p = procs_new(&h->config);
-    h->found = procs_find(p, &h->mem);
+    h->found = procs_adopt_all(p, &h->mem);
     h->procs = procs_start(p);
 }
 
@@ -180,7 +180,8 @@ pid_t runner_of(struct host *h, unsigned n)
     rundir_path(run, h->data, "run", NULL);
     rundir_path(dir, run, ulid_text(&id).s, NULL);
     kith_time until_us = clock_now_us() + RIG_DEADLINE_US;
-    while (!rundir_state(dir, &state, &h->mem)) { /* it comes after the word that it has started */
+    while (!rundir_read_state(dir, &state,
+                              &h->mem)) { /* it comes after the word that it has started */
         assert_true(clock_now_us() < until_us);
         zmq_poll(NULL, 0, 5);
     }

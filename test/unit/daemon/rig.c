@@ -72,7 +72,7 @@ void rig_let_time_go(void)
 void rig_turn(struct transport *t)
 {
     pollset_wait(transport_pollset(t), clock_now_us() + 20 * KITH_MS);
-    transport_turn(t, rig_now_us());
+    transport_process(t, rig_now_us());
 }
 
 long rig_resident_kib(void)

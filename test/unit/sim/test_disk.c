@@ -65,11 +65,11 @@ static void batches_are_done_in_order_and_are_durable_from_then_on(void **unused
     bench_init(&b, 1);
     store(&b, 1);
     store(&b, 2);
-    assert_int_equal(disk_durable(b.disk), 0);
+    assert_int_equal(disk_durable_token(b.disk), 0);
     assert_prefix(&b, 0);
-    assert_int_equal(disk_done(b.disk, &token), EVENT_STORED);
+    assert_int_equal(disk_complete_batch(b.disk, &token), EVENT_STORED);
     assert_int_equal(token, 1);
-    assert_int_equal(disk_durable(b.disk), 1);
+    assert_int_equal(disk_durable_token(b.disk), 1);
     assert_prefix(&b, 1);
     bench_deinit(&b);
 }
@@ -99,7 +99,7 @@ static void a_power_cut_loses_the_newest_whole_batches_never_one_in_between(void
         bench_init(&b, seed);
         for (uint64_t i = 1; i <= 5; i++)
             store(&b, i);
-        disk_done(b.disk, &token);
+        disk_complete_batch(b.disk, &token);
         uint64_t kept = disk_crash(b.disk, /* power_lost= */ true);
         assert_true(kept >= 1); /* what was synced stays */
         assert_prefix(&b, kept);
@@ -121,13 +121,13 @@ static void full_disk_fails_all_pending_batches(void **unused)
     store(&b, 1);
     store(&b, 2);
     disk_set_faults(b.disk, /* slow= */ false, /* full= */ true);
-    assert_int_equal(disk_done(b.disk, &token), EVENT_STORE_FAILED);
+    assert_int_equal(disk_complete_batch(b.disk, &token), EVENT_STORE_FAILED);
     assert_int_equal(token, 1);
     assert_prefix(&b, 0);
     disk_set_faults(b.disk, false, false);
     store(&b, 3);
-    assert_int_equal(disk_done(b.disk, &token), EVENT_STORED);
-    assert_int_equal(disk_durable(b.disk), 3);
+    assert_int_equal(disk_complete_batch(b.disk, &token), EVENT_STORED);
+    assert_int_equal(disk_durable_token(b.disk), 3);
     bench_deinit(&b);
 }
 
@@ -163,7 +163,7 @@ static void preloaded_rows_can_be_replaced_and_removed(void **unused)
     assert_int_equal(n, 3);
     disk_store(b.disk, &(struct effect_store){.token = 1, .writes = writes, .writes_n = 3},
                /* run= */ 1, /* now_us= */ 0);
-    assert_int_equal(disk_done(b.disk, &token), EVENT_STORED);
+    assert_int_equal(disk_complete_batch(b.disk, &token), EVENT_STORED);
     assert_false(disk_has(b.disk, bytes_str("a")));
     assert_true(disk_has(b.disk, bytes_str("c")));
     assert_true(bytes_equal_str(value_on(&b, 0, &n), "new"));
@@ -180,8 +180,8 @@ static struct bytes write_and_read(struct disk *d, const char *value)
 
     disk_store(d, &(struct effect_store){.token = 1, .writes = &write, .writes_n = 1},
                /* run= */ 1, /* now_us= */ 0);
-    assert_int_equal(disk_done(d, &token), EVENT_STORED);
-    return disk_last(d, write.key);
+    assert_int_equal(disk_complete_batch(d, &token), EVENT_STORED);
+    return disk_get_latest(d, write.key);
 }
 
 static void disks_share_equal_records_and_change_separately(void **state)
@@ -194,11 +194,11 @@ static void disks_share_equal_records_and_change_separately(void **state)
 
     assert_ptr_equal(write_and_read(b.disk, "same").data, write_and_read(other, "same").data);
     assert_true(bytes_equal_str(write_and_read(other, "changed"), "changed"));
-    assert_true(bytes_equal_str(disk_last(b.disk, bytes_str("key")), "same"));
+    assert_true(bytes_equal_str(disk_get_latest(b.disk, bytes_str("key")), "same"));
     assert_true(bytes_equal_str(write_and_read(b.disk, "changed"), "changed"));
     assert_int_equal(write_and_read(other, "").len, 0);
     disk_free(other);
-    assert_true(bytes_equal_str(disk_last(b.disk, bytes_str("key")), "changed"));
+    assert_true(bytes_equal_str(disk_get_latest(b.disk, bytes_str("key")), "changed"));
     bench_deinit(&b);
 }
 

@@ -32,9 +32,9 @@ static void tell(struct world *w, uint32_t host, kith_time now_us)
     size_t n = state_take_changes(w->states[host], &rows);
 
     for (size_t i = 0; i < n; i++)
-        members_changed(w->members[host], rows[i], now_us, &before);
+        members_apply_row(w->members[host], rows[i], now_us, &before);
     (void)state_take_batch(w->states[host], &effects);
-    measure_step(w->m, host, &effects, w->members[host], now_us);
+    measure_on_step(w->m, host, &effects, w->members[host], now_us);
     effects_deinit(&effects);
 }
 
@@ -85,8 +85,8 @@ static void world_init(struct world *w)
         struct state_config config = {.self = w->nodes[i], .incarnation = 1};
         w->states[i] = state_new(&config);
         w->members[i] = members_new();
-        state_clock(w->states[i], KITH_SEC, 0);
-        measure_host(w->m, i, &w->nodes[i]);
+        state_begin_step(w->states[i], KITH_SEC, 0);
+        measure_set_node(w->m, i, &w->nodes[i]);
         measure_set_running(w->m, i, true, 0);
         put_member(w, i);
     }
@@ -194,13 +194,13 @@ static void a_change_is_timed_to_each_peer_and_its_copies_counted(void **unused)
 
     world_init(&w);
     state_storage_key(&key, TABLE_ID_MEMBER, bytes_str(STATE_NAMESPACE), ulid_bytes(&w.nodes[0]));
-    measure_write(w.m, 0, buf_bytes(&key), 10 * KITH_SEC);
+    measure_track_write(w.m, 0, buf_bytes(&key), 10 * KITH_SEC);
     put_member(&w, 0);
     tell(&w, 0, 10 * KITH_SEC + 5 * KITH_MS);
     struct bytes record = state_get(w.states[0], TABLE_ID_MEMBER, ulid_bytes(&w.nodes[0]))->record;
-    measure_received(w.m, 1, record, 10 * KITH_SEC + 50 * KITH_MS);
-    measure_received(w.m, 1, record, 10 * KITH_SEC + 60 * KITH_MS);
-    measure_received(w.m, 2, bytes_of(record.data, record.len - 1), 10 * KITH_SEC + 60 * KITH_MS);
+    measure_on_receive(w.m, 1, record, 10 * KITH_SEC + 50 * KITH_MS);
+    measure_on_receive(w.m, 1, record, 10 * KITH_SEC + 60 * KITH_MS);
+    measure_on_receive(w.m, 2, bytes_of(record.data, record.len - 1), 10 * KITH_SEC + 60 * KITH_MS);
     pass_on(&w, 0, 1, TABLE_ID_MEMBER, 0, 10 * KITH_SEC + 50 * KITH_MS);
     measure_finish(w.m, 20 * KITH_SEC, &w.result);
     assert_int_equal(row_of(&w, "write_held")->n, 1);
@@ -218,7 +218,7 @@ static void views_converge_when_the_last_host_agrees(void **unused)
 
     world_init(&w);
     measure_set_running(w.m, 3, false, 10 * KITH_SEC);
-    measure_mark(w.m, "heal", 10 * KITH_SEC);
+    measure_start_view_timer(w.m, "heal", 10 * KITH_SEC);
     accuse(&w, 0, 3, 11 * KITH_SEC);
     pass_on(&w, 0, 1, TABLE_ID_VERDICT, 3, 12 * KITH_SEC);
     pass_on(&w, 0, 2, TABLE_ID_VERDICT, 3, 13 * KITH_SEC);
@@ -236,13 +236,14 @@ static void restart_converges_when_all_hosts_have_seen_it(void **unused)
 
     world_init(&w);
     measure_expect_restart(w.m, 3, 10 * KITH_SEC);
-    measure_mark(w.m, "bounce", 10 * KITH_SEC); /* too early: it still runs as it did before */
+    measure_start_view_timer(w.m, "bounce",
+                             10 * KITH_SEC); /* too early: it still runs as it did before */
     measure_set_running(w.m, 3, false, 11 * KITH_SEC);
     measure_set_running(w.m, 3, true, 12 * KITH_SEC);
     state_set_incarnation(w.states[3], 2);
     put_member(&w, 3);
     tell(&w, 3, 12 * KITH_SEC);
-    measure_view(w.m, 3, w.members[3], 12 * KITH_SEC);
+    measure_record_view(w.m, 3, w.members[3], 12 * KITH_SEC);
     for (uint32_t i = 0; i < 3; i++)
         pass_on(&w, 3, i, TABLE_ID_MEMBER, 3, (13 + i) * KITH_SEC);
     measure_finish(w.m, 20 * KITH_SEC, &w.result);
@@ -258,7 +259,7 @@ static void host_that_fails_to_restart_is_missing(void **unused)
 
     world_init(&w);
     measure_expect_restart(w.m, 3, 10 * KITH_SEC);
-    measure_mark(w.m, "bounce", 10 * KITH_SEC);
+    measure_start_view_timer(w.m, "bounce", 10 * KITH_SEC);
     measure_finish(w.m, 20 * KITH_SEC, &w.result);
     assert_int_equal(row_of(&w, "one_view_after_bounce")->missing, 1);
     world_deinit(&w);
@@ -282,7 +283,7 @@ static void frames_are_counted_by_lane_and_kind(void **unused)
     world_init(&w);
     frame_pack(&frame, &envelope, bytes_str("x"));
     for (int i = 0; i < 10; i++)
-        measure_sent(w.m, 0, 1, buf_bytes(&frame), KITH_SEC);
+        measure_on_send(w.m, 0, 1, buf_bytes(&frame), KITH_SEC);
     measure_finish(w.m, 10 * KITH_SEC, &w.result);
     assert_int_equal(value_of(&w, "sent"), frame.len);
     assert_int_equal(value_of(&w, "sent_lane_member"), frame.len);
@@ -303,10 +304,10 @@ static void load_age_covers_only_other_running_hosts(void **unused)
     for (uint32_t i = 1; i < HOSTS; i++)
         loads_put(loads, loads_host_key(&w.nodes[i]), &v, 0, 9 * KITH_SEC);
     measure_set_running(w.m, 3, false, 9 * KITH_SEC);
-    measure_loads(w.m, 0, loads, w.states[0], 20 * KITH_SEC, 10 * KITH_SEC);
-    measure_loads(w.m, 0, loads, w.states[0], 21 * KITH_SEC, 99 * KITH_SEC); /* too early */
-    measure_loads(w.m, 1, loads, w.states[1], 20 * KITH_SEC,
-                  10 * KITH_SEC); /* of 0 it knows none */
+    measure_sample_loads(w.m, 0, loads, w.states[0], 20 * KITH_SEC, 10 * KITH_SEC);
+    measure_sample_loads(w.m, 0, loads, w.states[0], 21 * KITH_SEC, 99 * KITH_SEC); /* too early */
+    measure_sample_loads(w.m, 1, loads, w.states[1], 20 * KITH_SEC,
+                         10 * KITH_SEC); /* of 0 it knows none */
     measure_finish(w.m, 30 * KITH_SEC, &w.result);
     assert_int_equal(value_of(&w, "load_age"), 2050);
     assert_int_equal(row_of(&w, "load_age")->n, 2 * (HOSTS - 2) - 1);
@@ -321,7 +322,7 @@ static void write_batch(struct world *w, uint32_t host, struct store_write write
     struct effect e = {.kind = EFFECT_STORE,
                        .store = {.writes = &write, .writes_n = 1, .token = token}};
 
-    measure_step(w->m, host, &(struct effects){.items = &e, .count = 1}, w->members[host], 0);
+    measure_on_step(w->m, host, &(struct effects){.items = &e, .count = 1}, w->members[host], 0);
 }
 
 static void write_placements(struct world *w, uint32_t host, uint32_t from, uint32_t to,
@@ -341,15 +342,15 @@ static void every_placed_slot_is_counted_once(void **unused)
     struct world w;
 
     world_init(&w);
-    measure_applied(w.m, KITH_SEC);
+    measure_on_apply(w.m, KITH_SEC);
     write_placements(&w, 0, 0, 10000, 1);
-    measure_stored(w.m, 0, 1, 2 * KITH_SEC);
+    measure_on_stored(w.m, 0, 1, 2 * KITH_SEC);
     write_placements(&w, 0, 0, 10000, 2);
-    measure_stored(w.m, 0, 2, 5 * KITH_SEC);
+    measure_on_stored(w.m, 0, 2, 5 * KITH_SEC);
     write_placements(&w, 1, 1, 10000, 1); /* lacks a slot */
-    measure_stored(w.m, 1, 1, 2 * KITH_SEC);
+    measure_on_stored(w.m, 1, 1, 2 * KITH_SEC);
     write_placements(&w, 2, 0, 10000, 2); /* only an earlier batch is on its disk */
-    measure_stored(w.m, 2, 1, 2 * KITH_SEC);
+    measure_on_stored(w.m, 2, 1, 2 * KITH_SEC);
     measure_finish(w.m, 10 * KITH_SEC, &w.result);
     assert_int_equal(value_of(&w, "placed_slots"), 10000);
     assert_int_equal(value_of(&w, "placed"), 1000);
@@ -371,7 +372,7 @@ static void write_instance(struct world *w, uint32_t host, uint8_t id, const cha
                                             .value = buf_bytes(&value)});
     write_batch(w, host, (struct store_write){.key = bytes_of(key, 2), .value = buf_bytes(&record)},
                 id);
-    measure_stored(w->m, host, id, (1 + id) * KITH_SEC);
+    measure_on_stored(w->m, host, id, (1 + id) * KITH_SEC);
     buf_deinit(&value);
     buf_deinit(&record);
 }
@@ -382,7 +383,7 @@ static void a_slot_is_healthy_with_its_first_healthy_instance(void **unused)
     struct world w;
 
     world_init(&w);
-    measure_applied(w.m, KITH_SEC);
+    measure_on_apply(w.m, KITH_SEC);
     for (uint32_t host = 0; host < HOSTS; host++) {
         write_instance(&w, host, 1, "0", INSTANCE_STATE_RUNNING);
         write_instance(&w, host, 2, "1", host ? INSTANCE_STATE_RUNNING : INSTANCE_STATE_STARTING);

@@ -57,7 +57,7 @@ static void run(struct wire *w, kith_time until_us)
         w->now_us = item.at_us;
         bool of_net =
             item.kind == SIM_DELIVER || item.kind == SIM_CONNECT || item.kind == SIM_STALLED;
-        if (of_net && net_item(w->net, &item, &arrival)) {
+        if (of_net && net_on_item(w->net, &item, &arrival)) {
             assert_int_equal(arrival.host, 1);
             assert_int_equal(arrival.role, NET_BULK);
             w->got_us[w->got_n] = w->now_us;
@@ -115,7 +115,7 @@ static void partition_delays_frames_until_it_heals(void **unused)
     assert_int_equal(w.got_n, 1);
     assert_true(w.counts.n[FAULT_PARTITION] + w.counts.n[FAULT_PARTITION_ONE_WAY] > 0);
     net_set_partition(w.net, 0, 1, false);
-    net_changed(w.net, w.now_us);
+    net_on_change(w.net, w.now_us);
     run(&w, 10 * KITH_SEC);
     assert_int_equal(w.got_n, 2);
     wire_deinit(&w);
@@ -154,7 +154,7 @@ static void stalled_connection_breaks_and_loses_frames_in_flight(void **unused)
     run(&w, KITH_SEC + 3 * NET_STALL);
     net_set_partition(w.net, 0, 1, false);
     net_set_partition(w.net, 1, 0, false);
-    net_changed(w.net, w.now_us);
+    net_on_change(w.net, w.now_us);
     run(&w, w.now_us + 10 * KITH_SEC);
     send(&w, 3);
     run(&w, w.now_us + 10 * KITH_SEC);

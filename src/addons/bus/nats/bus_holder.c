@@ -7,54 +7,54 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ECHO_US (2 * KITH_SEC)
+#define ECHO_TIMEOUT_US (2 * KITH_SEC)
 
-static struct get_bus_key request_of(const struct bus_holder *h, struct access_rule *last)
+static struct get_bus_key make_key_request(const struct bus_holder *h, struct access_rule *last)
 {
-    *last = h->need;
+    *last = h->granted;
     last->on.name.data = h->name;
     return (struct get_bus_key){.needs = last, .needs_n = last->may != ACCESS_RIGHT_DENY};
 }
 
-const struct bus *bus_holder_first_key(struct connection *conn, const struct bus_purpose *purpose,
-                                       int *ret_status)
+const struct bus *bus_holder_request_key(struct connection *conn, const struct bus_purpose *purpose,
+                                         int *ret_status)
 {
-    struct access_rule all = {ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)};
+    struct access_rule all = {ACCESS_RIGHT_RUN, authority_wildcard(OBJECT_KIND_ANY)};
     struct get_bus_key request = {.needs = &all, .needs_n = !purpose->limited};
     struct bus_link b = {.conn = conn, .holder.has_token = true};
 
     *ret_status = KITH_DONE;
     /* A client that may not make its change requests it anyway, so that the audit log records what was refused. */
-    if (purpose->stream && !bus_may(&b, all.may, all.on))
+    if (purpose->stream && !bus_is_allowed(&b, all.may, all.on))
         *ret_status = bus_audit_change(&b, purpose->change, purpose->stream);
     return *ret_status ? NULL
                        : connection_request(conn, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
 }
 
-const struct bus *bus_holder_key(struct connection *conn, const struct bus_holder *h,
-                                 bool *ret_refused)
+const struct bus *bus_holder_refresh_key(struct connection *conn, const struct bus_holder *h,
+                                         bool *ret_refused)
 {
     struct access_rule last;
-    struct get_bus_key request = request_of(h, &last);
-    struct conn_result a = connection_try(conn, WIRE_GET_BUS_KEY, &request, CONN_TIMEOUT_MS);
+    struct get_bus_key request = make_key_request(h, &last);
+    struct conn_result res = connection_try(conn, WIRE_GET_BUS_KEY, &request, CONN_TIMEOUT_MS);
     const struct failed *f =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_FAILED ? a.response : NULL;
+        res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED ? res.response : NULL;
 
     *ret_refused = f && f->code != FAIL_CODE_BUSY && f->code != FAIL_CODE_NOT_READY;
     if (*ret_refused)
         kith_failed(BYTES_FMT, BYTES_ARG(f->text));
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS ? a.response : NULL;
+    return res.result == KITH_CLIENT_OK && res.kind == WIRE_BUS ? res.response : NULL;
 }
 
 /* Tests whether the server has yet to load this edition (version) of the permissions, by publishing to an inbox
  * subject that only this edition allows. A lost connection is left for the next request to handle. */
 static bool is_server_outdated(struct bus_link *b, struct bytes edition)
 {
-    const char *chunks = nats_chunks(b->nats);
-    struct bytes subject = bytes_str(arena_printf(b->conn->mem, "%.*s" BYTES_FMT,
-                                                  (int)(strrchr(chunks, '.') + 1 - chunks), chunks,
-                                                  BYTES_ARG(edition)));
-    kith_time until_us = clock_now_us() + ECHO_US;
+    const char *inbox = nats_delivery_subject(b->nats);
+    struct bytes subject =
+        bytes_str(arena_printf(b->conn->mem, "%.*s" BYTES_FMT,
+                               (int)(strrchr(inbox, '.') + 1 - inbox), inbox, BYTES_ARG(edition)));
+    kith_time until_us = clock_now_us() + ECHO_TIMEOUT_US;
     struct nats_frame f;
     int r;
 
@@ -68,9 +68,9 @@ static bool is_server_outdated(struct bus_link *b, struct bytes edition)
 static bool was_granted(const struct bus_holder *h, enum access_right permission,
                         struct access_object on)
 {
-    return h->need.may >= permission && h->need.on.kind == on.kind &&
-           h->need.on.prefix == on.prefix &&
-           bytes_equal(bytes_of(h->name, h->need.on.name.len), on.name);
+    return h->granted.may >= permission && h->granted.on.kind == on.kind &&
+           h->granted.on.prefix == on.prefix &&
+           bytes_equal(bytes_of(h->name, h->granted.on.name.len), on.name);
 }
 
 static int require_permission(struct bus_link *b, enum access_right permission,
@@ -93,12 +93,12 @@ static int require_permission(struct bus_link *b, enum access_right permission,
             snprintf(h->edition, sizeof(h->edition), BYTES_FMT, BYTES_ARG(response->edition));
             break;
         }
-        if (clock_now_us() >= b->until_us)
+        if (clock_now_us() >= b->deadline_us)
             return kith_failed("the message bus did not load this token's permissions in time: "
                                "see `kith why kith-nats`");
         connection_pause();
     }
-    h->need = *request.needs;
+    h->granted = *request.needs;
     if (on.name.len)
         memcpy(h->name, on.name.data, on.name.len);
     return KITH_DONE;
@@ -125,12 +125,12 @@ static struct bytes strip_prefix(struct bytes text, const char *subject_prefix)
     return bytes_of(text.data + len, text.len - len);
 }
 
-int bus_need_subject(struct bus_link *b, struct bytes subject)
+int bus_authorize_subject(struct bus_link *b, struct bytes subject)
 {
     if (!bytes_starts(subject, bytes_str("$")))
         return require_permission(
             b, ACCESS_RIGHT_WRITE,
-            authority_one(OBJECT_KIND_TOPIC, strip_prefix(subject, "later.")));
+            authority_object(OBJECT_KIND_TOPIC, strip_prefix(subject, "later.")));
     for (size_t i = 0; i < sizeof(requests) / sizeof(*requests); i++) {
         struct bytes name = strip_prefix(subject, requests[i].subject_prefix);
         const uint8_t *dot = name.len ? memchr(name.data, '.', name.len) : NULL;
@@ -142,10 +142,10 @@ int bus_need_subject(struct bus_link *b, struct bytes subject)
             b, requests[i].permission,
             (struct access_object){OBJECT_KIND_STREAM, name, .prefix = !name.len});
     }
-    return require_permission(b, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY));
+    return require_permission(b, ACCESS_RIGHT_RUN, authority_wildcard(OBJECT_KIND_ANY));
 }
 
-int bus_need_calls(struct bus_link *b, const json_t *request)
+int bus_authorize_calls(struct bus_link *b, const json_t *request)
 {
     const json_t *calls = json_object_get(request, "calls");
     int status = KITH_DONE;
@@ -155,12 +155,12 @@ int bus_need_calls(struct bus_link *b, const json_t *request)
         const json_t *function = json_object_get(json_array_get(calls, i), "call");
 
         if (json_is_string(function) && !json_exact_token(function).len)
-            status = bus_need_subject(b, bytes_str(json_string_value(function)));
+            status = bus_authorize_subject(b, bytes_str(json_string_value(function)));
     }
     return status;
 }
 
-bool bus_may(struct bus_link *b, enum access_right permission, struct access_object on)
+bool bus_is_allowed(struct bus_link *b, enum access_right permission, struct access_object on)
 {
     if (!b->holder.has_token)
         return true;

@@ -17,7 +17,7 @@ struct connection;
 struct bus_holder { /* Zeroed if the client has no token. */
     bool has_token;
     /* The last permission granted, or zero. Its object name is stored in `name`. */
-    struct access_rule need;
+    struct access_rule granted;
     uint8_t name[ACCESS_OBJECT_NAME_MAX];
     /* The version of the permissions that the server is known to have loaded. */
     char edition[BUS_EDITION_MAX + 1];
@@ -31,19 +31,19 @@ struct bus_purpose {             /* Zeroed: the client needs `run` on everything
 
 /* Requests the key for the first connection. Returns NULL after reporting an error, with the exit status in
  * *ret_status. */
-const struct bus *bus_holder_first_key(struct connection *conn, const struct bus_purpose *purpose,
-                                       int *ret_status);
+const struct bus *bus_holder_request_key(struct connection *conn, const struct bus_purpose *purpose,
+                                         int *ret_status);
 /* Requests the key for a reconnect, with the last granted permission. Returns NULL on failure. *ret_refused is set
  * if the failure is permanent, and has then been reported. */
-const struct bus *bus_holder_key(struct connection *conn, const struct bus_holder *h,
-                                 bool *ret_refused);
+const struct bus *bus_holder_refresh_key(struct connection *conn, const struct bus_holder *h,
+                                         bool *ret_refused);
 
 /* Call before publishing to a subject, including JetStream's. Returns an exit status, and has reported any error.
  * May block, and drops messages that arrive meanwhile. */
-int bus_need_subject(struct bus_link *b, struct bytes subject);
+int bus_authorize_subject(struct bus_link *b, struct bytes subject);
 /* Likewise for all functions in a request of `kith call many`. */
-int bus_need_calls(struct bus_link *b, const json_t *request);
+int bus_authorize_calls(struct bus_link *b, const json_t *request);
 /* Tests a permission for an optional step. Reports an error only if the daemon cannot be queried. */
-bool bus_may(struct bus_link *b, enum access_right permission, struct access_object on);
+bool bus_is_allowed(struct bus_link *b, enum access_right permission, struct access_object on);
 
 #endif

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ATTEMPT_US (2 * KITH_SEC)
-#define LONG_US    (10 * KITH_SEC) /* In a long wait, reconnect after this much silence. */
-#define PAGE       256
-#define REFUSED    400
+#define ATTEMPT_TIMEOUT_US (2 * KITH_SEC)
+#define SILENCE_TIMEOUT_US (10 * KITH_SEC) /* In a long wait, reconnect after this much silence. */
+#define STREAMS_PER_PAGE   256
+#define REFUSED            400
 /* JetStream error codes. NO_PEERS: servers that have just started have not found each other yet. */
 #define NO_PEERS      10005
 #define STORE_FULL    10077 /* "maximum messages exceeded" and similar. */
@@ -34,18 +34,19 @@ static bool is_false_duplicate(const json_t *response)
            !json_integer_value(json_object_get(response, "seq"));
 }
 
-static int code_of(const json_t *error)
+static int classify_error(const json_t *error)
 {
     int code = (int)json_integer_value(json_object_get(error, "code"));
-    json_int_t which = json_integer_value(json_object_get(error, "err_code"));
+    json_int_t err_code = json_integer_value(json_object_get(error, "err_code"));
     const char *text = json_string_value(json_object_get(error, "description"));
 
     /* A full stream uses the same status as servers that have no leader yet or are loading their accounts. */
-    if (which == STORE_FULL)
+    if (err_code == STORE_FULL)
         return REFUSED;
-    if (which == NO_PEERS && text && strstr(text, BUS_NO_STORAGE))
+    if (err_code == NO_PEERS && text && strstr(text, BUS_NO_STORAGE))
         return REFUSED;
-    return which == NO_PEERS || which == ID_IN_PROCESS || code == TOO_MANY ? BUS_UNAVAILABLE : code;
+    return err_code == NO_PEERS || err_code == ID_IN_PROCESS || code == TOO_MANY ? BUS_UNAVAILABLE
+                                                                                 : code;
 }
 
 json_t *bus_parse_response(struct bytes text, struct bus_refusal *ret)
@@ -54,7 +55,8 @@ json_t *bus_parse_response(struct bytes text, struct bus_refusal *ret)
     json_t *error = json_object_get(response, "error");
 
     if (error)
-        set_refusal(ret, code_of(error), json_string_value(json_object_get(error, "description")));
+        set_refusal(ret, classify_error(error),
+                    json_string_value(json_object_get(error, "description")));
     else if (!json_is_object(response))
         set_refusal(ret, BUS_UNAVAILABLE, "its response is not JSON");
     else if (is_false_duplicate(response))
@@ -74,15 +76,16 @@ static json_t *request_once(struct bus_link *b, struct nats_message m, struct bu
         set_refusal(ret, 0, "the connection was lost");
         return NULL;
     }
-    if (bus_need_subject(b, m.subject)) {
+    if (bus_authorize_subject(b, m.subject)) {
         set_refusal(ret, 0, "permission denied");
         return NULL;
     }
-    int r = nats_request(b->nats, m, &f, kith_time_min(b->until_us, clock_now_us() + ATTEMPT_US));
-    bool roams =
-        b->roams && nats_server(b->nats)->clustered && clock_now_us() + ATTEMPT_US < b->until_us;
+    int r = nats_request(b->nats, m, &f,
+                         kith_time_min(b->deadline_us, clock_now_us() + ATTEMPT_TIMEOUT_US));
+    bool roams = b->roams && nats_server(b->nats)->clustered &&
+                 clock_now_us() + ATTEMPT_TIMEOUT_US < b->deadline_us;
 
-    if (r == NATS_TIMEOUT && !b->end_us && !roams) {
+    if (r == NATS_TIMEOUT && !b->wait_end_us && !roams) {
         set_refusal(ret, BUS_UNAVAILABLE, "it does not answer in time");
     } else if (r) { /* When roaming or in a long wait, a timeout counts as a lost connection. */
         set_refusal(ret, bus_reconnect(b) ? 0 : BUS_UNAVAILABLE, "the connection was lost");
@@ -99,18 +102,18 @@ int bus_request(struct bus_link *b, struct nats_message m, struct nats_frame *re
                 int (*request)(struct nats *n, struct nats_message m, struct nats_frame *ret,
                                kith_time until_us))
 {
-    if (bus_need_subject(b, m.subject))
+    if (bus_authorize_subject(b, m.subject))
         return KITH_FAILED;
     for (;;) {
-        kith_time until_us = b->end_us ? clock_now_us() + LONG_US : b->until_us;
-        int r = request(b->nats, m, ret, kith_time_min(until_us, b->until_us));
+        kith_time until_us = b->wait_end_us ? clock_now_us() + SILENCE_TIMEOUT_US : b->deadline_us;
+        int r = request(b->nats, m, ret, kith_time_min(until_us, b->deadline_us));
 
         if (r == 0 && nats_frame_status(ret) != BUS_UNAVAILABLE)
             return KITH_DONE;
         if (r && bus_reconnect(b))
             return KITH_FAILED;
-        if (clock_now_us() >= b->until_us)
-            return bus_failed(b, NATS_TIMEOUT);
+        if (clock_now_us() >= b->deadline_us)
+            return bus_report_error(b, NATS_TIMEOUT);
         connection_pause();
     }
 }
@@ -125,7 +128,7 @@ static json_t *request_with_retries(struct bus_link *b, struct nats_message m,
         if (response || ret->code != BUS_UNAVAILABLE || (should_stop && should_stop(b, m)))
             return response;
         /* A stream without a leader has no responders either. */
-        if (clock_now_us() >= b->until_us) {
+        if (clock_now_us() >= b->deadline_us) {
             set_refusal(ret, BUS_UNAVAILABLE, NO_LEADER);
             return NULL;
         }
@@ -177,7 +180,7 @@ json_t *bus_list_streams(struct bus_link *b)
 {
     json_t *all = json_array();
 
-    for (size_t n = PAGE; n == PAGE;) {
+    for (size_t n = STREAMS_PER_PAGE; n == STREAMS_PER_PAGE;) {
         json_t *page = bus_api_call(b, "STREAM.LIST",
                                     json_pack("{s:I}", "offset", (json_int_t)json_array_size(all)));
 
@@ -208,7 +211,7 @@ bool bus_is_unroutable(struct bus_link *b, struct nats_message m)
 {
     struct bus_refusal refusal;
 
-    if (!bus_may(b, ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_STREAM)))
+    if (!bus_is_allowed(b, ACCESS_RIGHT_SEE, authority_wildcard(OBJECT_KIND_STREAM)))
         return false;
     json_t *found = bus_api_try(
         b, "STREAM.NAMES", json_pack("{s:s%}", "subject", m.subject.data, m.subject.len), &refusal);
@@ -218,17 +221,17 @@ bool bus_is_unroutable(struct bus_link *b, struct nats_message m)
     return ret;
 }
 
-struct bytes bus_growth(struct bus_link *b)
+struct bytes bus_read_grow_marker(struct bus_link *b)
 {
-    bool may =
-        bus_may(b, ACCESS_RIGHT_READ, authority_one(OBJECT_KIND_KEY, bytes_str(BUS_GROWING_KEY)));
+    bool may = bus_is_allowed(b, ACCESS_RIGHT_READ,
+                              authority_object(OBJECT_KIND_KEY, bytes_str(BUS_GROWING_KEY)));
 
     return may ? bus_growing_read(b->conn) : (struct bytes){0};
 }
 
 bool bus_report_if_growing(struct bus_link *b, struct bytes name)
 {
-    struct bytes value = bus_growth(b);
+    struct bytes value = bus_read_grow_marker(b);
 
     if (value.len)
         kith_failed(BYTES_FMT " cannot be used while the message bus grows: try again in a moment. "
@@ -280,7 +283,7 @@ static int store_again(struct bus_link *b, struct nats_message m)
     if (!response && refusal.code && refusal.no_responders)
         bus_fail_unroutable(b, m.subject);
     else if (!response && refusal.code == BUS_UNAVAILABLE &&
-             !bus_may(b, ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_STREAM)))
+             !bus_is_allowed(b, ACCESS_RIGHT_SEE, authority_wildcard(OBJECT_KIND_STREAM)))
         /* It may not list streams to find the cause. */
         kith_failed(BYTES_FMT " was not accepted: no queue or stream matches it, or the message "
                               "bus is temporarily unavailable",
@@ -294,30 +297,30 @@ static int store_again(struct bus_link *b, struct nats_message m)
 
 int bus_store(struct bus_link *b, const struct bus_outgoing *messages, size_t n)
 {
-    struct publish_batch t = {0};
+    struct publish_batch batch = {0};
 
-    b->stored = b->stored_mask = 0;
+    b->stored_n = b->stored_mask = 0;
     if (!b->nats && bus_reconnect(b))
         return KITH_FAILED;
-    if (n && bus_need_subject(b, messages[0].subject))
+    if (n && bus_authorize_subject(b, messages[0].subject))
         return KITH_FAILED;
     for (size_t i = 0; i < n; i++) {
-        buf_append(&t.headers[i], messages[i].headers.data, messages[i].headers.len);
-        buf_printf(&t.headers[i], "Nats-Msg-Id: %s\r\n", messages[i].id);
-        t.messages[i] = (struct nats_message){.subject = messages[i].subject,
-                                              .headers = buf_bytes(&t.headers[i]),
-                                              .payload = messages[i].payload};
+        buf_append(&batch.headers[i], messages[i].headers.data, messages[i].headers.len);
+        buf_printf(&batch.headers[i], "Nats-Msg-Id: %s\r\n", messages[i].id);
+        batch.messages[i] = (struct nats_message){.subject = messages[i].subject,
+                                                  .headers = buf_bytes(&batch.headers[i]),
+                                                  .payload = messages[i].payload};
     }
-    int r = nats_request_all(b->nats, t.messages, n, on_publish_ack, &t,
-                             kith_time_min(b->until_us, clock_now_us() + ATTEMPT_US));
+    int r = nats_request_all(b->nats, batch.messages, n, on_publish_ack, &batch,
+                             kith_time_min(b->deadline_us, clock_now_us() + ATTEMPT_TIMEOUT_US));
     int status = r == NATS_LOST ? bus_reconnect(b) : KITH_DONE;
 
     for (size_t i = 0; i < n; i++) {
-        if (status == KITH_DONE && !t.stored[i])
-            status = store_again(b, t.messages[i]);
-        b->stored += status == KITH_DONE;
-        b->stored_mask |= (uint64_t)(status == KITH_DONE || t.stored[i]) << i;
-        buf_deinit(&t.headers[i]);
+        if (status == KITH_DONE && !batch.stored[i])
+            status = store_again(b, batch.messages[i]);
+        b->stored_n += status == KITH_DONE;
+        b->stored_mask |= (uint64_t)(status == KITH_DONE || batch.stored[i]) << i;
+        buf_deinit(&batch.headers[i]);
     }
     return status;
 }
@@ -367,7 +370,7 @@ static bool is_message_missing(const struct bus_refusal *refusal)
     return refusal->code == 404 && !strstr(refusal->text, "stream");
 }
 
-int bus_stored_read(struct bus_stored *ret, const struct nats_frame *response, struct arena *mem)
+int bus_stored_parse(struct bus_stored *ret, const struct nats_frame *response, struct arena *mem)
 {
     struct bus_refusal refusal;
     json_t *parsed = bus_parse_response(response->payload, &refusal);
@@ -390,7 +393,7 @@ int bus_stored_next(struct bus_link *b, struct bus_stored *ret, const char *stre
 
     if (!response && is_message_missing(&refusal))
         return BUS_NONE;
-    if (!response && refusal.code == 404 && b->end_us && bus_growth(b).len)
+    if (!response && refusal.code == 404 && b->wait_end_us && bus_read_grow_marker(b).len)
         return BUS_NONE; /* A waiting reader finds the stream again after the growth. */
     if (!response && refusal.code)
         kith_failed("%s: %s", stream, refusal.text);

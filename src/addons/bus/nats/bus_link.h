@@ -22,12 +22,13 @@
 struct bus_link {
     struct connection *conn;
     struct nats *nats;
-    kith_time until_us; /* Deadline of requests. */
-    kith_time end_us; /* Overall deadline of a long wait, or KITH_NEVER; 0 for ordinary requests. */
+    kith_time deadline_us; /* Deadline of requests. */
+    kith_time
+        wait_end_us;  /* Overall deadline of a long wait, or KITH_NEVER; 0 for ordinary requests. */
     unsigned attempt; /* Selects the server that is tried first. */
     /* No state is tied to the connection, so it may move to another server at any time. */
     bool roams;
-    size_t stored;        /* Messages that the last bus_store() stored before any failure. */
+    size_t stored_n;      /* Messages that the last bus_store() stored before any failure. */
     uint64_t stored_mask; /* Bit mask of the messages that it is known to have stored. */
     struct bus_holder holder;
 };
@@ -50,7 +51,8 @@ bool bus_open_quietly(struct bus_link *ret, struct connection *conn);
 int bus_reconnect(struct bus_link *b);
 /* For services with state that is tied to their connections: restarts `work` after each failure, with the next
  * server first. Gives up after several quick failures in a row, so that Kith shows the service as failing. */
-int bus_work_roaming(struct connection *conn, int (*work)(struct connection *conn, unsigned turn));
+int bus_run_with_failover(struct connection *conn,
+                          int (*work)(struct connection *conn, unsigned attempt));
 void bus_close(struct bus_link *b);
 void bus_reset_deadline(struct bus_link *b); /* Restarts the request timeout. */
 
@@ -61,7 +63,7 @@ int bus_request(struct bus_link *b, struct nats_message m, struct nats_frame *re
                                kith_time until_us));
 
 /* Reports the error `r` of a nats_*() call. */
-int bus_failed(struct bus_link *b, int r);
+int bus_report_error(struct bus_link *b, int r);
 
 /* Why a JetStream request failed. Code 0 is a connection or permission error that is already reported. */
 struct bus_refusal {
@@ -96,7 +98,7 @@ struct bus_stored {
 };
 /* Results other than 0 of the next two functions. */
 enum { BUS_NONE = 1, BUS_READ_ERROR = 2 };
-int bus_stored_read(struct bus_stored *ret, const struct nats_frame *response, struct arena *mem);
+int bus_stored_parse(struct bus_stored *ret, const struct nats_frame *response, struct arena *mem);
 /* Reads the first message from `seq` on that matches `subject`. Reports errors. */
 int bus_stored_next(struct bus_link *b, struct bus_stored *ret, const char *stream, uint64_t seq,
                     const char *subject, struct arena *mem);
@@ -120,7 +122,7 @@ int bus_fail_unroutable(struct bus_link *b, struct bytes subject); /* Reports th
 
 /* Returns the value of the KV key that exists while the bus grows (bus_growing.h). Empty if the key is absent, or
  * the client may not read it. */
-struct bytes bus_growth(struct bus_link *b);
+struct bytes bus_read_grow_marker(struct bus_link *b);
 /* If the bus is growing, reports that `name` is unavailable until that ends, and returns true. */
 bool bus_report_if_growing(struct bus_link *b, struct bytes name);
 
@@ -130,7 +132,7 @@ int bus_dead_prepare(struct bus_link *b);
  * except its name, environment, user, partition, grace period and permissions. */
 int bus_apply_own_service(struct connection *conn, struct service_spec *spec, struct bytes *argv,
                           uint32_t argv_n);
-int bus_dead_stream(struct bus_link *b); /* Creates only the stream of dead letters. */
+int bus_dead_create_stream(struct bus_link *b); /* Creates only the stream of dead letters. */
 /* Applies a service that runs `kith-bus GROUP serve` with full access to the bus, unless it exists. */
 int bus_helper_apply(struct connection *conn, const char *name, const char *group);
 bool bus_has_service(struct connection *conn, const char *name);
@@ -168,7 +170,7 @@ void bus_warn_of_version(const struct bus_link *b);
 struct function_book;
 /* Lists the functions that the daemon knows from services and, unless `b` is NULL, other functions that respond on
  * the bus. */
-void bus_learn_functions(struct connection *conn, struct bus_link *b, struct function_book *ret);
+void bus_list_functions(struct connection *conn, struct bus_link *b, struct function_book *ret);
 /* The same, with its own connection to the bus if that is running and the caller may use it. */
 int bus_find_functions(struct connection *conn, struct function_book *ret);
 
@@ -187,11 +189,11 @@ int bus_topics_join(struct connection *conn, struct bus_topics topics);
 int bus_watch(const char *address, char *const *argv);
 int bus_function_serve(struct connection *conn,
                        char *const *argv); /* a service with `run: {function: ...}` */
-int bus_topics_pass(struct connection *conn, struct bus_topics topics); /* BUS_TOPICS */
-int bus_replicator_serve(struct connection *conn);                      /* kith-bridge */
-int bus_serve(struct connection *conn);                                 /* kith-bus */
-int bus_rule_do(struct connection *conn);                               /* kith-do */
-int bus_rule_serve(struct connection *conn);                            /* kith-rules */
+int bus_topics_serve(struct connection *conn, struct bus_topics topics); /* BUS_TOPICS */
+int bus_replicator_serve(struct connection *conn);                       /* kith-bridge */
+int bus_serve(struct connection *conn);                                  /* kith-bus */
+int bus_rule_serve_actions(struct connection *conn);                     /* kith-do */
+int bus_rule_serve(struct connection *conn);                             /* kith-rules */
 
 /*
  * The main loop of the service kith-bus: moves dead letters and delayed messages over BUS_LINKS connections until
@@ -200,13 +202,13 @@ int bus_rule_serve(struct connection *conn);                            /* kith-
  * program.
  */
 #define BUS_LINKS 3
-bool bus_move(struct nats *const *links, kith_time until_us);
+bool bus_move_messages(struct nats *const *links, kith_time until_us);
 
 /* A pull request to a stream's consumer BUS_WORKERS. It ends with the requested number of messages, or with a
  * status. */
 struct bus_pull {
     uint64_t token; /* 0 if no request is pending. */
-    size_t left;
+    size_t remaining;
     kith_time expires_us; /* The request has ended by then, unless its server was lost. */
 };
 #define BUS_PULL_S 3 /* Server-side expiry of a pull request. */

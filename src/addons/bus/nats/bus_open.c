@@ -81,15 +81,15 @@ static int credentials_from_daemon(struct bus *ret, struct connection *conn,
     const struct bus *response;
 
     if (!purpose) {
-        struct conn_result a = connection_try(conn, WIRE_GET_BUS, &request, CONN_TIMEOUT_MS);
+        struct conn_result res = connection_try(conn, WIRE_GET_BUS, &request, CONN_TIMEOUT_MS);
 
-        response = a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS ? a.response : NULL;
+        response = res.result == KITH_CLIENT_OK && res.kind == WIRE_BUS ? res.response : NULL;
         if (!response || !response->servers_n || !response->key.len)
             return KITH_FAILED;
     } else {
         response = connection_find_bus(conn, /* service= */ NULL, &status);
         if (response && response->holder)
-            response = bus_holder_first_key(conn, purpose, &status);
+            response = bus_holder_request_key(conn, purpose, &status);
     }
     if (!response)
         return status;
@@ -99,12 +99,12 @@ static int credentials_from_daemon(struct bus *ret, struct connection *conn,
                : kith_failed("this host does not have the cluster's keys yet: try again");
 }
 
-static bool through_ssh(void *conn, int *ret_fd, const char *host, const char *port)
+static bool open_ssh_tunnel(void *conn, int *ret_fd, const char *host, const char *port)
 {
     return connection_forward(conn, ret_fd, host, port);
 }
 
-static int connect_as(struct bus_link *b, const struct bus *creds, struct buf *why)
+static int connect_with_creds(struct bus_link *b, const struct bus *creds, struct buf *why)
 {
     const char *name = getenv("KITH_MESSAGES_NAME"); /* The service that owns the key. */
     struct bytes servers[BUS_SERVERS_MAX_ITEMS];
@@ -114,13 +114,13 @@ static int connect_as(struct bus_link *b, const struct bus *creds, struct buf *w
     b->nats = nats_open(&(struct nats_config){.servers = servers,
                                               .servers_n = creds->servers_n,
                                               .key = creds->key,
-                                              .authority = creds->authority,
-                                              .tunnel = through_ssh,
+                                              .ca_pem = creds->authority,
+                                              .tunnel = open_ssh_tunnel,
                                               .tunnel_user = b->conn,
                                               .name = creds->holder
                                                           ? creds->user
                                                           : bytes_str(name ? name : "$operator")},
-                        b->until_us, why);
+                        b->deadline_us, why);
     arena_reset(b->conn->mem);
     return b->nats ? KITH_DONE : KITH_FAILED;
 }
@@ -142,7 +142,7 @@ static int open_first(struct bus_link *ret, struct connection *conn, unsigned at
 
     *ret = (struct bus_link){.conn = conn, .attempt = attempt, .holder.has_token = creds.holder};
     bus_reset_deadline(ret);
-    if (status == KITH_DONE && connect_as(ret, &creds, &why))
+    if (status == KITH_DONE && connect_with_creds(ret, &creds, &why))
         status =
             ret->holder.has_token && is_key_unknown(buf_cstr(&why))
                 ? bus_reconnect(ret)
@@ -190,24 +190,24 @@ static int try_servers(struct bus_link *b)
     struct buf why = {0};
     bool refused = false;
     const struct bus *own =
-        b->holder.has_token ? bus_holder_key(b->conn, &b->holder, &refused) : NULL;
+        b->holder.has_token ? bus_holder_refresh_key(b->conn, &b->holder, &refused) : NULL;
 
     if (refused || (dir && credentials_from_dir(&creds, dir)))
         return KITH_FAILED;
     if (own)
-        connect_as(b, own, &why);
+        connect_with_creds(b, own, &why);
     else if (dir || credentials_from_daemon(&creds, b->conn, /* purpose= */ NULL) == KITH_DONE)
-        connect_as(b, &creds, &why);
+        connect_with_creds(b, &creds, &why);
     buf_deinit(&why);
     return KITH_DONE;
 }
 
 bool bus_open_quietly(struct bus_link *ret, struct connection *conn)
 {
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, WIRE_GET_BUS, &(struct get_bus){0}, CONN_TIMEOUT_MS);
     const struct bus *response =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS ? a.response : NULL;
+        res.result == KITH_CLIENT_OK && res.kind == WIRE_BUS ? res.response : NULL;
 
     *ret = (struct bus_link){
         .conn = conn, .roams = true, .holder.has_token = response && response->holder};
@@ -215,7 +215,7 @@ bool bus_open_quietly(struct bus_link *ret, struct connection *conn)
     if (response &&
         response->holder) /* Retry, because servers need a moment to load a token's key. */
         return response->servers_n &&
-               bus_may(ret, ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_STREAM)) &&
+               bus_is_allowed(ret, ACCESS_RIGHT_SEE, authority_wildcard(OBJECT_KIND_STREAM)) &&
                bus_reconnect(ret) == KITH_DONE;
     return try_servers(ret) == KITH_DONE && ret->nats;
 }
@@ -229,14 +229,14 @@ int bus_reconnect(struct bus_link *b)
     for (;;) {
         if (try_servers(b))
             return KITH_FAILED;
-        if (b->nats || clock_now_us() >= b->until_us)
+        if (b->nats || clock_now_us() >= b->deadline_us)
             break;
-        if (!warned && b->end_us)
+        if (!warned && b->wait_end_us)
             kith_progress("kith: no server of the message bus can be reached: waiting for one");
         warned = true;
         connection_pause();
     }
-    if (b->nats && warned && b->end_us)
+    if (b->nats && warned && b->wait_end_us)
         kith_progress("kith: the message bus is back");
     return b->nats ? KITH_DONE : kith_failed("no server of the message bus can be reached");
 }
@@ -246,10 +246,10 @@ void bus_reset_deadline(struct bus_link *b)
     /* Leave time for the last request of a wait, or its server would appear unresponsive. */
     kith_time soonest_us = clock_now_us() + LAST_REQUEST_US;
 
-    if (b->end_us)
-        b->until_us = b->end_us > soonest_us ? b->end_us : soonest_us;
+    if (b->wait_end_us)
+        b->deadline_us = b->wait_end_us > soonest_us ? b->wait_end_us : soonest_us;
     else
-        b->until_us = clock_now_us() + connection_timeout_ms(b->conn, REQUEST_MS) * KITH_MS;
+        b->deadline_us = clock_now_us() + connection_timeout_ms(b->conn, REQUEST_MS) * KITH_MS;
 }
 
 int bus_replicas(const struct bus_link *b)
@@ -275,7 +275,7 @@ void bus_close(struct bus_link *b)
     b->nats = NULL;
 }
 
-int bus_failed(struct bus_link *b, int r)
+int bus_report_error(struct bus_link *b, int r)
 {
     if (r == NATS_TIMEOUT)
         return kith_failed("the message bus did not respond in time: see `kith why kith-nats`");

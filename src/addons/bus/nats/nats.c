@@ -17,11 +17,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define SERVER_US (5 * KITH_SEC) /* Timeout for connecting to one server. */
-#define QUIET_US  (2 * KITH_SEC) /* Idle time before a PING. */
-#define PONG_US   (5 * KITH_SEC)
-#define READ_SIZE 65536u
-#define WAIT_MAX  4 /* Connections in nats_wait(). */
+#define CONNECT_TIMEOUT_US (5 * KITH_SEC) /* Timeout for connecting to one server. */
+#define PING_IDLE_US       (2 * KITH_SEC) /* Idle time before a PING. */
+#define PONG_TIMEOUT_US    (5 * KITH_SEC)
+#define READ_SIZE          65536u
+#define WAIT_MAX           4 /* Connections in nats_wait(). */
 
 struct nats {
     int fd;
@@ -31,7 +31,7 @@ struct nats {
     size_t used;
     struct buf out, why;
     struct nats_inbox inbox;
-    uint64_t requests;
+    uint64_t last_token;
     bool ignores_denials;
     unsigned subscriptions; /* Not counting the inbox. */
     struct nats_server server;
@@ -82,9 +82,9 @@ static int check_io_result(struct nats *n, ssize_t result, short events, kith_ti
         return 0;
     if (result == 0 || result == GNUTLS_E_PREMATURE_TERMINATION)
         return fail_connection(n, "the server has closed the connection", "");
-    bool of_tls = n->tls && result != GNUTLS_E_PULL_ERROR && result != GNUTLS_E_PUSH_ERROR;
+    bool is_tls_error = n->tls && result != GNUTLS_E_PULL_ERROR && result != GNUTLS_E_PUSH_ERROR;
 
-    return fail_connection(n, "", of_tls ? gnutls_strerror((int)result) : strerror(errno));
+    return fail_connection(n, "", is_tls_error ? gnutls_strerror((int)result) : strerror(errno));
 }
 
 /* Unsent bytes stay in the buffer for the next call. */
@@ -179,7 +179,7 @@ static int next_message_or_pong(struct nats *n, struct nats_frame *ret, kith_tim
             if (r)
                 return r;
         } else if (ret->kind == NATS_ERROR &&
-                   !(n->ignores_denials && nats_frame_refuses_publish(ret))) {
+                   !(n->ignores_denials && nats_frame_is_publish_denial(ret))) {
             buf_reset(&n->why);
             buf_append(&n->why, ret->text.data, ret->text.len);
             return NATS_LOST;
@@ -210,17 +210,17 @@ int nats_ping(struct nats *n, kith_time until_us)
 int nats_keepalive(struct nats *n)
 {
     if (n->pinged_us > n->received_us)
-        return clock_now_us() - n->pinged_us > PONG_US
+        return clock_now_us() - n->pinged_us > PONG_TIMEOUT_US
                    ? fail_connection(n, "its server does not respond", "")
                    : NATS_TIMEOUT;
-    if (clock_now_us() - n->received_us < QUIET_US)
+    if (clock_now_us() - n->received_us < PING_IDLE_US)
         return NATS_TIMEOUT;
     buf_str(&n->out, "PING\r\n");
     n->pinged_us = clock_now_us();
     return write_all(n, /* until_us= */ 0) == NATS_LOST ? NATS_LOST : NATS_TIMEOUT;
 }
 
-struct pollfd nats_poll(const struct nats *n)
+struct pollfd nats_pollfd(const struct nats *n)
 {
     return (struct pollfd){.fd = n->fd, .events = n->out.len ? POLLIN | POLLOUT : POLLIN};
 }
@@ -232,7 +232,7 @@ int nats_wait(struct nats *const *all, size_t count, kith_time until_us)
 
     assert(count <= WAIT_MAX);
     for (size_t i = 0; i < count; i++)
-        p[i] = nats_poll(all[i]);
+        p[i] = nats_pollfd(all[i]);
     return left_us > 0 && poll(p, count, (int)(left_us / KITH_MS) + 1) ? 0 : NATS_TIMEOUT;
 }
 
@@ -259,9 +259,9 @@ static int publish_now(struct nats *n, const struct nats_message *m, kith_time u
     return write_all(n, until_us);
 }
 
-const char *nats_chunks(const struct nats *n)
+const char *nats_delivery_subject(const struct nats *n)
 {
-    return n->inbox.chunks;
+    return n->inbox.delivery;
 }
 
 int nats_reply_empty(struct nats *n, const struct nats_frame *f, kith_time until_us)
@@ -298,9 +298,9 @@ void nats_post(struct nats *n, struct nats_message m, uint64_t token)
     print_message(&n->out, &m);
 }
 
-bool nats_token(const struct nats *n, const struct nats_frame *f, uint64_t *ret)
+bool nats_parse_token(const struct nats *n, const struct nats_frame *f, uint64_t *ret)
 {
-    return nats_inbox_token(&n->inbox, f->subject, ret);
+    return nats_inbox_parse_token(&n->inbox, f->subject, ret);
 }
 
 static int request_and_wait(struct nats *n, struct nats_message m, struct nats_frame *ret,
@@ -308,7 +308,7 @@ static int request_and_wait(struct nats *n, struct nats_message m, struct nats_f
 {
     struct nats_delivery delivery;
 
-    m.reply = nats_inbox_reply(&n->inbox, ++n->requests, (struct bytes){0});
+    m.reply = nats_inbox_reply(&n->inbox, ++n->last_token, (struct bytes){0});
     int r = publish_now(n, &m, until_us);
 
     while (r == 0) {
@@ -334,15 +334,15 @@ int nats_request_all(struct nats *n, const struct nats_message *m, size_t count,
                      void (*on_reply)(void *arg, size_t i, const struct nats_frame *f), void *arg,
                      kith_time until_us)
 {
-    uint64_t first = n->requests + 1, token;
+    uint64_t first = n->last_token + 1, token;
     struct nats_frame f;
     int r = 0;
 
     for (size_t i = 0; i < count; i++)
-        nats_post(n, m[i], ++n->requests);
+        nats_post(n, m[i], ++n->last_token);
     for (size_t left = count; r == 0 && left;) {
         r = nats_next(n, &f, until_us);
-        if (r || !nats_token(n, &f, &token) || token < first || token - first >= count)
+        if (r || !nats_parse_token(n, &f, &token) || token < first || token - first >= count)
             continue; /* Such as a late reply to an earlier request. */
         on_reply(arg, token - first, &f);
         left--;
@@ -362,7 +362,7 @@ static int connect_to(struct nats *n, const struct nats_config *c, const char *h
 
     if (why)
         return fail_connection(n, why, "");
-    nats_socket_prepare(n->fd, NATS_SILENT_S);
+    nats_socket_set_options(n->fd, NATS_SILENT_S);
     return 0;
 }
 
@@ -420,7 +420,7 @@ static int queue_connect(struct nats *n, struct bytes key, struct bytes nonce)
 
     if (!bus_keys_read_seed(&seed, key))
         return fail_connection(n, "the key is not an nkey seed (SU...)", "");
-    keys_sign_pair(&pair, &seed);
+    keys_make_sign_pair(&pair, &seed);
     keys_sign_plain(signature, nonce, &pair);
     buf_reset(&n->out);
     buf_str(&n->out, "CONNECT {\"verbose\":false,\"pedantic\":false,\"tls_required\":true,"
@@ -452,7 +452,7 @@ static int do_handshake(struct nats *n, const struct nats_config *c, const char 
         discard_consumed(n);
         /* Plaintext after INFO is unauthenticated. */
         r = n->in.len ? fail_connection(n, "it sent data before the TLS handshake", "")
-                      : start_tls(n, host, c->authority, until_us);
+                      : start_tls(n, host, c->ca_pem, until_us);
     }
     if (r == 0)
         r = queue_connect(n, c->key, buf_bytes(&nonce));
@@ -473,7 +473,7 @@ static struct nats *open_one(const struct nats_config *c, struct bytes server, k
 
     *n = (struct nats){.fd = -1};
     nats_inbox_init(&n->inbox, c->name);
-    int r = nats_socket_address(server, host, sizeof(host), &port)
+    int r = nats_socket_parse_address(server, host, sizeof(host), &port)
                 ? connect_to(n, c, host, port, until_us)
                 : fail_connection(n, "it is not ADDR:PORT", "");
 
@@ -491,7 +491,8 @@ struct nats *nats_open(const struct nats_config *c, kith_time until_us, struct b
     struct nats *n = NULL;
 
     for (size_t i = 0; i < c->servers_n && !n; i++)
-        n = open_one(c, c->servers[i], kith_time_min(until_us, clock_now_us() + SERVER_US), why);
+        n = open_one(c, c->servers[i], kith_time_min(until_us, clock_now_us() + CONNECT_TIMEOUT_US),
+                     why);
     return n;
 }
 

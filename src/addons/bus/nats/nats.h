@@ -20,8 +20,8 @@ enum { NATS_TIMEOUT = 3, NATS_LOST = 4 };
 struct nats_config {             /* borrowed by nats_open() */
     const struct bytes *servers; /* tls://ADDR:PORT, tried in order. */
     size_t servers_n;
-    struct bytes key;       /* an nkey's seed */
-    struct bytes authority; /* The CA certificate, in PEM. */
+    struct bytes key;    /* an nkey's seed */
+    struct bytes ca_pem; /* The CA certificate, in PEM. */
     /* Optional. Connects through a tunnel, or returns false for a direct connection. *ret_fd is -1 on failure. */
     bool (*tunnel)(void *user, int *ret_fd, const char *host, const char *port);
     void *tunnel_user;
@@ -46,16 +46,16 @@ static inline bool nats_replicas_agree(const struct nats_server *s)
     return !s->clustered || s->version >= 2010;
 }
 
-/* nats_chunks() returns a subject in this connection's inbox, for messages that nats_next() should receive.
+/* nats_delivery_subject() returns a subject in this connection's inbox, for messages that nats_next() should receive.
  * nats_reply_empty() acknowledges such a message. */
-const char *nats_chunks(const struct nats *n);
+const char *nats_delivery_subject(const struct nats *n);
 int nats_reply_empty(struct nats *n, const struct nats_frame *f, kith_time until_us);
 
 /* Pipelining: queues a message for the next nats_next(). Its reply is identified by `token`; 0 requests no reply.
  * The caller chooses the tokens, and must not make other requests meanwhile. */
 void nats_post(struct nats *n, struct nats_message m, uint64_t token);
 /* Returns false if the frame is not a reply. */
-bool nats_token(const struct nats *n, const struct nats_frame *f, uint64_t *ret);
+bool nats_parse_token(const struct nats *n, const struct nats_frame *f, uint64_t *ret);
 
 /* Returns the next message of the inbox or of any subscription. */
 int nats_next(struct nats *n, struct nats_frame *ret, kith_time until_us);
@@ -80,7 +80,7 @@ int nats_ping(struct nats *n, kith_time until_us);
 int nats_keepalive(struct nats *n);
 
 /* For the caller's own poll(), after nats_next() timed out. */
-struct pollfd nats_poll(const struct nats *n);
+struct pollfd nats_pollfd(const struct nats *n);
 
 /* Waits until one of the connections is ready. Then call nats_next() with deadline 0 on each. */
 int nats_wait(struct nats *const *all, size_t count, kith_time until_us);

@@ -14,7 +14,7 @@ void nats_inbox_init(struct nats_inbox *in, struct bytes user)
     snprintf(in->name, sizeof(in->name), "_INBOX." BYTES_FMT ".%08x%08x",
              (int)(user.len < 64 ? user.len : 64), (const char *)user.data, randombytes_random(),
              randombytes_random());
-    snprintf(in->chunks, sizeof(in->chunks), "%s.chunks", in->name);
+    snprintf(in->delivery, sizeof(in->delivery), "%s.chunks", in->name);
     crypto_shorthash_keygen(in->key);
 }
 
@@ -43,7 +43,7 @@ struct bytes nats_inbox_reply(struct nats_inbox *in, uint64_t token, struct byte
     return bytes_str(in->reply);
 }
 
-bool nats_inbox_token(const struct nats_inbox *in, struct bytes subject, uint64_t *ret)
+bool nats_inbox_parse_token(const struct nats_inbox *in, struct bytes subject, uint64_t *ret)
 {
     size_t from = strlen(in->name) + 1;
     char sealed[SEAL_SIZE];

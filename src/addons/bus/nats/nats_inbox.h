@@ -12,7 +12,7 @@
 
 struct nats_inbox {
     /* The inbox's prefix, a fixed subject for messages that are not replies, and the last reply subject built. */
-    char name[96], chunks[128], reply[320];
+    char name[96], delivery[128], reply[320];
     uint8_t key[16];
 };
 
@@ -21,6 +21,6 @@ void nats_inbox_init(struct nats_inbox *in, struct bytes user);
  * call. */
 struct bytes nats_inbox_reply(struct nats_inbox *in, uint64_t token, struct bytes function);
 /* Extracts the token. Returns false if the subject did not come from nats_inbox_reply(). */
-bool nats_inbox_token(const struct nats_inbox *in, struct bytes subject, uint64_t *ret);
+bool nats_inbox_parse_token(const struct nats_inbox *in, struct bytes subject, uint64_t *ret);
 
 #endif

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-bool nats_socket_address(struct bytes server, char *host, size_t size, const char **port)
+bool nats_socket_parse_address(struct bytes server, char *host, size_t size, const char **port)
 {
     struct bytes scheme = bytes_str("tls://");
 
@@ -31,11 +31,11 @@ bool nats_socket_address(struct bytes server, char *host, size_t size, const cha
     return true;
 }
 
-const char *nats_socket_connect(int *ret_fd, const char *host, const char *port, int64_t within_ms)
+const char *nats_socket_connect(int *ret_fd, const char *host, const char *port, int64_t timeout_ms)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found = NULL;
-    int failed = 0;
-    socklen_t size = sizeof(failed);
+    int error = 0;
+    socklen_t size = sizeof(error);
     int r = getaddrinfo(host, port, &hints, &found);
 
     *ret_fd = -1;
@@ -43,20 +43,20 @@ const char *nats_socket_connect(int *ret_fd, const char *host, const char *port,
         return gai_strerror(r);
     *ret_fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (*ret_fd < 0 || connect(*ret_fd, found->ai_addr, found->ai_addrlen))
-        failed = errno;
+        error = errno;
     freeaddrinfo(found);
-    if (failed && failed != EINPROGRESS)
-        return strerror(failed);
+    if (error && error != EINPROGRESS)
+        return strerror(error);
     struct pollfd p = {.fd = *ret_fd, .events = POLLOUT};
 
-    if (within_ms <= 0 || poll(&p, 1, (int)within_ms) == 0)
+    if (timeout_ms <= 0 || poll(&p, 1, (int)timeout_ms) == 0)
         return "it does not answer in time";
-    if (getsockopt(*ret_fd, SOL_SOCKET, SO_ERROR, &failed, &size))
-        failed = errno;
-    return failed ? strerror(failed) : NULL;
+    if (getsockopt(*ret_fd, SOL_SOCKET, SO_ERROR, &error, &size))
+        error = errno;
+    return error ? strerror(error) : NULL;
 }
 
-void nats_socket_prepare(int fd, int silent_s)
+void nats_socket_set_options(int fd, int silent_s)
 {
     const int on = 1, idle_s = (silent_s + 3) / 4, silent_ms = silent_s * 1000;
 

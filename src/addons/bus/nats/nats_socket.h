@@ -7,14 +7,15 @@
 
 /* Splits "tls://ADDR:PORT" or "ADDR:PORT", with an IPv6 address in brackets. Both parts are stored in `host`.
  * Returns false if the text is invalid. */
-bool nats_socket_address(struct bytes server, char *host, size_t size, const char **port);
+bool nats_socket_parse_address(struct bytes server, char *host, size_t size, const char **port);
 
 /* Returns NULL, or an error message. *ret_fd is non-blocking, and the caller must close it in both cases, unless it
  * is -1. */
-const char *nats_socket_connect(int *ret_fd, const char *host, const char *port, int64_t within_ms);
+const char *nats_socket_connect(int *ret_fd, const char *host, const char *port,
+                                int64_t timeout_ms);
 
 /* Sets TCP_NODELAY. Also enables keepalives with a timeout of silent_s, because a dead host does not close its
  * connections. */
-void nats_socket_prepare(int fd, int silent_s);
+void nats_socket_set_options(int fd, int silent_s);
 
 #endif

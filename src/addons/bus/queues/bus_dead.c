@@ -10,9 +10,9 @@
 #define ACK_WAIT_NS INT64_C(30000000000) /* Unacknowledged messages are redelivered after this. */
 /* Deduplication window. A move that a full disk interrupts may be repeated after more than the default of two
  * minutes. */
-#define DEAD_IDS_NS        INT64_C(600000000000)
-#define QUICK_FAILURE_US   (30 * KITH_SEC) /* A failure within this time counts as a failed start. */
-#define QUICK_FAILURES_MAX 10
+#define DEAD_DEDUP_WINDOW_NS INT64_C(600000000000)
+#define QUICK_FAILURE_US     (30 * KITH_SEC) /* A failure within this time counts as a failed start. */
+#define QUICK_FAILURES_MAX   10
 
 /* ---- streams and services ---- */
 
@@ -33,7 +33,7 @@ static int ensure_stream(struct bus_link *b, const char *name, const char *subje
                   retention, "storage", "file", "num_replicas", bus_replicas(b));
 
     if (strcmp(name, BUS_DEAD) == 0)
-        json_object_set_new(config, "duplicate_window", json_integer(DEAD_IDS_NS));
+        json_object_set_new(config, "duplicate_window", json_integer(DEAD_DEDUP_WINDOW_NS));
     return bus_api_do(b, "STREAM.CREATE", name, config);
 }
 
@@ -49,14 +49,14 @@ static int add_workers(struct bus_link *b, const char *stream)
                                 (json_int_t)ACK_WAIT_NS, "max_ack_pending", -1));
 }
 
-int bus_dead_stream(struct bus_link *b)
+int bus_dead_create_stream(struct bus_link *b)
 {
     return ensure_stream(b, BUS_DEAD, "dead.>", "limits");
 }
 
-static int create_all(struct bus_link *b)
+static int create_helper_streams(struct bus_link *b)
 {
-    int status = bus_dead_stream(b);
+    int status = bus_dead_create_stream(b);
 
     if (status == KITH_DONE)
         status = ensure_stream(b, BUS_ADVISORIES, BUS_DEAD_ADVISORY ">", "workqueue");
@@ -72,8 +72,8 @@ static int create_all(struct bus_link *b)
         (const uint8_t *)(s), sizeof(s) - 1                                                        \
     }
 
-int bus_work_roaming(struct connection *conn,
-                     int (*work)(struct connection *conn, unsigned attempt))
+int bus_run_with_failover(struct connection *conn,
+                          int (*work)(struct connection *conn, unsigned attempt))
 {
     for (unsigned attempt = 0, quick_failures = 0;; attempt++) {
         kith_time began_us = clock_now_us();
@@ -133,11 +133,11 @@ static int apply_service(struct connection *conn, const char *name, const char *
 
 bool bus_has_service(struct connection *conn, const char *name)
 {
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = bytes_str(name)},
                        CONN_TIMEOUT_MS);
 
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES;
+    return res.result == KITH_CLIENT_OK && res.kind == WIRE_SERVICES;
 }
 
 int bus_helper_apply(struct connection *conn, const char *name, const char *group)
@@ -147,7 +147,7 @@ int bus_helper_apply(struct connection *conn, const char *name, const char *grou
 
 int bus_dead_prepare(struct bus_link *b)
 {
-    int status = create_all(b);
+    int status = create_helper_streams(b);
 
     return status ? status : bus_helper_apply(b->conn, BUS_HELPER, "queue");
 }
@@ -160,7 +160,7 @@ static int move_and_sweep(struct bus_link *links, unsigned attempt)
 
     for (size_t i = 0; i < BUS_LINKS; i++)
         all[i] = links[i].nats;
-    while (bus_move(all, clock_now_us() + SWEEP_EVERY)) {
+    while (bus_move_messages(all, clock_now_us() + SWEEP_INTERVAL)) {
         if (sweep.link.nats || bus_open_roaming(&sweep.link, links[0].conn, attempt) == KITH_DONE)
             sweep_queues(&sweep);
     }
@@ -175,7 +175,7 @@ static int run_mover(struct connection *conn, unsigned attempt)
     int status = bus_open_roaming(&links[0], conn, attempt);
 
     if (status == KITH_DONE)
-        status = create_all(&links[0]);
+        status = create_helper_streams(&links[0]);
     for (size_t i = 1; status == KITH_DONE && i < BUS_LINKS; i++)
         status = bus_open_roaming(&links[i], conn, links[0].attempt);
     if (status == KITH_DONE)
@@ -187,7 +187,7 @@ static int run_mover(struct connection *conn, unsigned attempt)
 
 int bus_serve(struct connection *conn)
 {
-    return bus_work_roaming(conn, run_mover);
+    return bus_run_with_failover(conn, run_mover);
 }
 
 /* ---- counting and requeueing ---- */
@@ -231,8 +231,8 @@ struct retry {
 };
 
 /* Reads up to `max` dead letters and restores their original subjects. *ret is their number. */
-static int find_dead(struct bus_link *b, struct retry *t, const char *queue, size_t max,
-                     size_t *ret)
+static int read_dead_letters(struct bus_link *b, struct retry *retry, const char *queue, size_t max,
+                             size_t *ret)
 {
     char subject[160];
     struct bus_stored m;
@@ -242,7 +242,7 @@ static int find_dead(struct bus_link *b, struct retry *t, const char *queue, siz
     for (*ret = 0; *ret < max; ++*ret) {
         struct buf headers = {0};
 
-        r = bus_stored_next(b, &m, BUS_DEAD, t->seq, subject, &t->mem);
+        r = bus_stored_next(b, &m, BUS_DEAD, retry->seq, subject, &retry->mem);
         if (r)
             break;
         struct bytes original = nats_frame_header(m.headers, "Dead-Subject");
@@ -257,41 +257,41 @@ static int find_dead(struct bus_link *b, struct retry *t, const char *queue, siz
                                "retried from here, because nothing would receive its response",
                                (unsigned long long)m.seq, BYTES_ARG(original));
         bus_headers_copy(&headers, m.headers);
-        t->letters[*ret] = (struct bus_outgoing){
+        retry->letters[*ret] = (struct bus_outgoing){
             .subject = original,
-            .headers = arena_bytes(&t->mem, buf_bytes(&headers)),
+            .headers = arena_bytes(&retry->mem, buf_bytes(&headers)),
             .payload = m.payload,
-            .id = arena_printf(&t->mem, "retry/%llu", (unsigned long long)m.seq)};
-        t->removals[*ret] = (struct nats_message){
+            .id = arena_printf(&retry->mem, "retry/%llu", (unsigned long long)m.seq)};
+        retry->removals[*ret] = (struct nats_message){
             .subject = bytes_str("$JS.API.STREAM.MSG.DELETE." BUS_DEAD),
-            .payload = bytes_str(arena_printf(&t->mem, "{\"seq\":%llu,\"no_erase\":true}",
+            .payload = bytes_str(arena_printf(&retry->mem, "{\"seq\":%llu,\"no_erase\":true}",
                                               (unsigned long long)m.seq))};
-        t->seq = m.seq + 1;
+        retry->seq = m.seq + 1;
         buf_deinit(&headers);
     }
     return r == BUS_READ_ERROR ? KITH_FAILED : KITH_DONE;
 }
 
 /* Republishes the messages first, and then deletes the dead letters that were stored, even if others failed. */
-static int requeue_batch(struct bus_link *b, struct retry *t, size_t n, uint64_t *done)
+static int requeue_batch(struct bus_link *b, struct retry *retry, size_t n, uint64_t *done)
 {
-    int status = bus_store(b, t->letters, n);
+    int status = bus_store(b, retry->letters, n);
     size_t kept = 0;
 
     for (size_t i = 0; i < n; i++) {
         if (b->stored_mask >> i & 1)
-            t->removals[kept++] = t->removals[i];
+            retry->removals[kept++] = retry->removals[i];
     }
     *done += kept;
     bus_reset_deadline(b);
-    int r = kept && b->nats
-                ? nats_request_all(b->nats, t->removals, kept, ignore_reply, NULL, b->until_us)
-                : 0;
+    int r = kept && b->nats ? nats_request_all(b->nats, retry->removals, kept, ignore_reply, NULL,
+                                               b->deadline_us)
+                            : 0;
 
-    return r ? bus_failed(b, r) : status;
+    return r ? bus_report_error(b, r) : status;
 }
 
-static int retry_all(struct bus_link *b, struct retry *t, const char *queue, uint64_t *done)
+static int retry_all(struct bus_link *b, struct retry *retry, const char *queue, uint64_t *done)
 {
     /* A fixed count, so that messages that fail again are not retried in a loop. */
     uint64_t left = bus_dead_count(b, queue);
@@ -300,17 +300,18 @@ static int retry_all(struct bus_link *b, struct retry *t, const char *queue, uin
 
     while (status == KITH_DONE && left && n) {
         bus_reset_deadline(b);
-        status = find_dead(b, t, queue, left < BUS_BATCH_MAX ? left : BUS_BATCH_MAX, &n);
+        status =
+            read_dead_letters(b, retry, queue, left < BUS_BATCH_MAX ? left : BUS_BATCH_MAX, &n);
         if (status == KITH_DONE && n)
-            status = requeue_batch(b, t, n, done);
+            status = requeue_batch(b, retry, n, done);
         left -= n;
-        arena_reset(&t->mem);
+        arena_reset(&retry->mem);
     }
     return status;
 }
 
 /* A name without dead letters may be mistyped. The dead letters of rules use a name that is not a stream. */
-static int check_known(struct bus_link *b, const char *name)
+static int check_queue_exists(struct bus_link *b, const char *name)
 {
     char what[160];
     struct bus_refusal refusal;
@@ -332,17 +333,17 @@ static int check_known(struct bus_link *b, const char *name)
 
 int bus_queue_retry(struct bus_link *b, const char *name, uint64_t *ret_count)
 {
-    static struct retry t; /* too large for the stack */
+    static struct retry retry; /* too large for the stack */
     int status = bus_audit_change(b, BUS_CHANGE_KIND_QUEUE_RETRY, name);
 
     *ret_count = 0;
     if (status == KITH_DONE)
-        status = retry_all(b, &t, name, ret_count);
+        status = retry_all(b, &retry, name, ret_count);
     if (status && *ret_count)
         kith_progress("%llu were requeued; the others are still dead letters",
                       (unsigned long long)*ret_count);
     if (status == KITH_DONE && !*ret_count)
-        status = check_known(b, name);
-    arena_deinit(&t.mem);
+        status = check_queue_exists(b, name);
+    arena_deinit(&retry.mem);
     return status;
 }

@@ -17,18 +17,18 @@
 #define RETRY_NS     INT64_C(5000000000)
 #define LATER_PREFIX "later."
 
-static void send_ack(struct later *t, struct bytes ack, const char *text)
+static void send_ack(struct later *l, struct bytes ack, const char *text)
 {
-    nats_post(t->link, (struct nats_message){.subject = ack, .payload = bytes_str(text)},
+    nats_post(l->link, (struct nats_message){.subject = ack, .payload = bytes_str(text)},
               /* token= */ 0);
 }
 
-static void send_nak(struct later *t, struct bytes ack, int64_t delay_ns)
+static void send_nak(struct later *l, struct bytes ack, int64_t delay_ns)
 {
     char text[64];
 
     snprintf(text, sizeof(text), "-NAK {\"delay\": %lld}", (long long)delay_ns);
-    send_ack(t, ack, text);
+    send_ack(l, ack, text);
 }
 
 /* Returns false if the header is not a duration. Without the header, the delay is 0. */
@@ -37,18 +37,18 @@ static bool read_delay(int64_t *ret_us, struct bytes headers)
     struct bytes after = nats_frame_header(headers, "Later-After");
 
     *ret_us = 0;
-    return !after.len || units_duration_us(after, ret_us) == 0;
+    return !after.len || units_parse_duration_us(after, ret_us) == 0;
 }
 
 /* Forwards the message to its subject or, if `dead` gives a reason, to the dead letters. */
-static void forward_message(struct later *t, const struct nats_frame *f, const char *dead)
+static void forward_message(struct later *l, const struct nats_frame *f, const char *dead)
 {
     size_t at = 0, prefix_len = sizeof(LATER_PREFIX) - 1;
     struct bytes subject = bytes_of(f->subject.data + prefix_len, f->subject.len - prefix_len);
     struct buf headers = {0}, to = {0};
     struct nats_delivery d;
 
-    while (t->inflight[at].token)
+    while (l->inflight[at].token)
         at++;
     nats_delivery_read(&d, f->reply);
     bus_headers_copy(&headers, nats_frame_lines(f->headers));
@@ -58,21 +58,21 @@ static void forward_message(struct later *t, const struct nats_frame *f, const c
                    BYTES_ARG(subject), dead);
     buf_printf(&to, "%s" BYTES_FMT, dead ? "dead." BUS_LATER "." BUS_WORKERS "." : "",
                BYTES_ARG(subject));
-    snprintf(t->inflight[at].ack, sizeof(t->inflight[at].ack), BYTES_FMT, BYTES_ARG(f->reply));
-    t->inflight[at].token = ++t->rounds * LATER_INFLIGHT_MAX + at;
-    t->n++;
-    nats_post(t->link,
+    snprintf(l->inflight[at].ack, sizeof(l->inflight[at].ack), BYTES_FMT, BYTES_ARG(f->reply));
+    l->inflight[at].token = ++l->token_counter * LATER_INFLIGHT_MAX + at;
+    l->inflight_n++;
+    nats_post(l->link,
               (struct nats_message){
                   .subject = buf_bytes(&to), .headers = buf_bytes(&headers), .payload = f->payload},
-              t->inflight[at].token);
+              l->inflight[at].token);
     buf_deinit(&headers);
     buf_deinit(&to);
 }
 
 /* Acknowledges the original if a stream stored the forwarded message, and otherwise schedules a retry. */
-static void on_publish_ack(struct later *t, uint64_t token, const struct nats_frame *f)
+static void on_publish_ack(struct later *l, uint64_t token, const struct nats_frame *f)
 {
-    struct later_inflight *entry = &t->inflight[token % LATER_INFLIGHT_MAX];
+    struct later_inflight *entry = &l->inflight[token % LATER_INFLIGHT_MAX];
     struct bus_refusal refusal;
 
     if (entry->token != token)
@@ -80,57 +80,58 @@ static void on_publish_ack(struct later *t, uint64_t token, const struct nats_fr
     json_t *stored = bus_parse_response(f->payload, &refusal);
 
     if (stored)
-        send_ack(t, bytes_str(entry->ack), "+ACK");
+        send_ack(l, bytes_str(entry->ack), "+ACK");
     else
-        send_nak(t, bytes_str(entry->ack), RETRY_NS);
+        send_nak(l, bytes_str(entry->ack), RETRY_NS);
     json_decref(stored);
     entry->token = 0;
-    t->n--;
+    l->inflight_n--;
 }
 
-static void on_delivery(struct later *t, const struct nats_frame *f, const struct nats_delivery *d)
+static void on_delivery(struct later *l, const struct nats_frame *f, const struct nats_delivery *d)
 {
     int64_t delay_us;
 
     if (!read_delay(&delay_us, nats_frame_lines(f->headers))) {
-        forward_message(t, f, "Later-After is not a duration such as 10m");
+        forward_message(l, f, "Later-After is not a duration such as 10m");
         return;
     }
     int64_t left_ms = delay_us ? d->at_ms + delay_us / KITH_MS - clock_wall_us() / KITH_MS : 0;
 
     if (left_ms > 0)
-        send_nak(t, f->reply, left_ms * 1000 * 1000);
+        send_nak(l, f->reply, left_ms * 1000 * 1000);
     else
         forward_message(
-            t, f,
+            l, f,
             d->tries > ATTEMPTS_MAX ? "no queue or stream accepted it for several minutes" : NULL);
 }
 
-void later_on_frame(struct later *t, const struct nats_frame *f)
+void later_on_frame(struct later *l, const struct nats_frame *f)
 {
     struct nats_delivery d;
     uint64_t token;
 
-    if (nats_token(t->link, f, &token)) {
-        if (!bus_pull_on_reply(&t->pull, token))
-            on_publish_ack(t, token, f);
-    } else if (nats_delivery_read(&d, f->reply) && bus_pull_on_message(&t->pull)) {
-        on_delivery(t, f, &d);
+    if (nats_parse_token(l->link, f, &token)) {
+        if (!bus_pull_on_reply(&l->pull, token))
+            on_publish_ack(l, token, f);
+    } else if (nats_delivery_read(&d, f->reply) && bus_pull_on_message(&l->pull)) {
+        on_delivery(l, f, &d);
     }
 }
 
-void later_pull_more(struct later *t)
+void later_pull_more(struct later *l)
 {
-    if (!bus_pull_is_pending(&t->pull) && LATER_INFLIGHT_MAX - t->n >= LATER_PULL)
-        bus_pull_send(&t->pull, t->link, BUS_LATER, LATER_PULL, ++t->rounds * LATER_INFLIGHT_MAX);
+    if (!bus_pull_is_pending(&l->pull) && LATER_INFLIGHT_MAX - l->inflight_n >= LATER_PULL_BATCH)
+        bus_pull_send(&l->pull, l->link, BUS_LATER, LATER_PULL_BATCH,
+                      ++l->token_counter * LATER_INFLIGHT_MAX);
 }
 
-void later_reset(struct later *t)
+void later_reset(struct later *l)
 {
-    struct nats *link = t->link;
-    uint64_t rounds = t->rounds;
+    struct nats *link = l->link;
+    uint64_t token_counter = l->token_counter;
 
-    memset(t, 0, sizeof(*t));
-    t->link = link;
-    t->rounds = rounds;
+    memset(l, 0, sizeof(*l));
+    l->link = link;
+    l->token_counter = token_counter;
 }

@@ -6,7 +6,7 @@
  */
 #include "addons/bus/nats/bus_link.h"
 
-#define LATER_PULL         64
+#define LATER_PULL_BATCH   64
 #define LATER_INFLIGHT_MAX 256
 
 struct later {
@@ -15,13 +15,13 @@ struct later {
         uint64_t token;
         char ack[300];
     } inflight[LATER_INFLIGHT_MAX];
-    size_t n;
-    uint64_t rounds; /* Counter that makes tokens unique. */
+    size_t inflight_n;
+    uint64_t token_counter; /* Counter that makes tokens unique. */
     struct bus_pull pull;
 };
 
-void later_pull_more(struct later *t); /* Pulls more messages if there is capacity. */
-void later_on_frame(struct later *t, const struct nats_frame *f);
-void later_reset(struct later *t); /* Discards the work in flight, after a lost connection. */
+void later_pull_more(struct later *l); /* Pulls more messages if there is capacity. */
+void later_on_frame(struct later *l, const struct nats_frame *f);
+void later_reset(struct later *l); /* Discards the work in flight, after a lost connection. */
 
 #endif

@@ -24,7 +24,7 @@
 #define COALESCE_MIN       32
 #define COALESCE_NS        2000000
 #define RESPONSE_TIMEOUT_S 15
-#define PULL_LATE_S        5
+#define PULL_GRACE_S       5
 #define HEADERS_MAX        1024 /* Upper bound of the header bytes added to a dead letter. */
 #define TEXT_MAX           300
 /* Bytes in flight. A server drops a client that is 64 MB behind, and sends stored messages in base64. */
@@ -66,48 +66,49 @@ struct mover {
     struct nats *const *links;
     struct arena mem; /* Reset after each response. */
     struct dead_letter letters[LETTERS_MAX];
-    size_t waiting[LETTERS_MAX], waiting_from, waiting_n; /* Ring buffer of letters to fetch. */
-    size_t n;                                             /* Letters that are not STEP_FREE. */
-    size_t gets, bytes; /* Fetches, and bytes of copies, in flight. */
-    uint64_t rounds;    /* Counter that makes tokens unique. */
+    size_t waiting[LETTERS_MAX], waiting_head, waiting_n; /* Ring buffer of letters to fetch. */
+    size_t letters_n;                                     /* Letters that are not STEP_FREE. */
+    size_t gets, bytes;     /* Fetches, and bytes of copies, in flight. */
+    uint64_t token_counter; /* Counter that makes tokens unique. */
     struct bus_pull pull;
     struct stream_kind kinds[STREAM_CACHE_SIZE];
-    size_t kinds_at;
+    size_t next_kind;
     struct later later;
-    kith_time returned_us; /* when bus_move() returned last */
+    kith_time returned_us; /* when bus_move_messages() returned last */
     /* Last progress: at LINK_REQUESTS for dead letters, at LINK_DELAYS for delayed messages. */
     kith_time progress_us[BUS_LINKS];
 };
 
 static volatile sig_atomic_t stopping;
 
-static void send_step(struct mover *t, struct dead_letter *l, enum step step, struct nats_message m)
+static void send_step(struct mover *mv, struct dead_letter *l, enum step step,
+                      struct nats_message m)
 {
     l->step = step;
-    l->token = ++t->rounds * LETTERS_MAX + (uint64_t)(l - t->letters);
-    nats_post(t->links[step == STEP_COPY ? LINK_COPIES : LINK_REQUESTS], m, l->token);
+    l->token = ++mv->token_counter * LETTERS_MAX + (uint64_t)(l - mv->letters);
+    nats_post(mv->links[step == STEP_COPY ? LINK_COPIES : LINK_REQUESTS], m, l->token);
 }
 
-static void release_letter(struct mover *t, struct dead_letter *l)
+static void release_letter(struct mover *mv, struct dead_letter *l)
 {
     l->step = STEP_FREE;
-    t->n--;
+    mv->letters_n--;
 }
 
 /* Acknowledges the advisory, so that it is not redelivered. */
-static void finish_letter(struct mover *t, struct dead_letter *l)
+static void finish_letter(struct mover *mv, struct dead_letter *l)
 {
-    nats_post(t->links[LINK_REQUESTS],
+    nats_post(mv->links[LINK_REQUESTS],
               (struct nats_message){.subject = bytes_str(l->ack), .payload = bytes_str("+ACK")},
               /* token= */ 0);
-    release_letter(t, l);
+    release_letter(mv, l);
 }
 
-static struct stream_kind *find_kind(struct mover *t, const char *stream)
+static struct stream_kind *find_kind(struct mover *mv, const char *stream)
 {
     for (size_t i = 0; i < STREAM_CACHE_SIZE; i++) {
-        if (strcmp(t->kinds[i].stream, stream) == 0 && t->kinds[i].until_us > clock_now_us())
-            return &t->kinds[i];
+        if (strcmp(mv->kinds[i].stream, stream) == 0 && mv->kinds[i].until_us > clock_now_us())
+            return &mv->kinds[i];
     }
     return NULL;
 }
@@ -116,43 +117,43 @@ static struct stream_kind *find_kind(struct mover *t, const char *stream)
 
 /* STEP_DIRECT_GET is the fast path, in which any replica returns the raw message. If that replica lags,
  * STEP_LEADER_GET follows, which costs the leader twice as much as all other steps together. */
-static void fetch_message(struct mover *t, struct dead_letter *l, enum step step)
+static void fetch_message(struct mover *mv, struct dead_letter *l, enum step step)
 {
     const char *api = step == STEP_DIRECT_GET ? "DIRECT.GET" : "STREAM.MSG.GET";
 
-    send_step(t, l, step,
+    send_step(mv, l, step,
               (struct nats_message){
-                  .subject = bytes_str(arena_printf(&t->mem, "$JS.API.%s.%s", api, l->stream)),
+                  .subject = bytes_str(arena_printf(&mv->mem, "$JS.API.%s.%s", api, l->stream)),
                   .payload = bytes_str(
-                      arena_printf(&t->mem, "{\"seq\":%llu}", (unsigned long long)l->seq))});
+                      arena_printf(&mv->mem, "{\"seq\":%llu}", (unsigned long long)l->seq))});
 }
 
-static void fetch_queued(struct mover *t)
+static void fetch_queued(struct mover *mv)
 {
-    size_t each = nats_server(t->links[LINK_REQUESTS])->payload_max;
+    size_t each = nats_server(mv->links[LINK_REQUESTS])->payload_max;
 
-    while (t->waiting_n && (!t->gets || (t->gets + 1) * each + t->bytes <= BYTES_MAX)) {
-        struct dead_letter *l = &t->letters[t->waiting[t->waiting_from]];
+    while (mv->waiting_n && (!mv->gets || (mv->gets + 1) * each + mv->bytes <= BYTES_MAX)) {
+        struct dead_letter *l = &mv->letters[mv->waiting[mv->waiting_head]];
 
-        t->waiting_from = (t->waiting_from + 1) % LETTERS_MAX;
-        t->waiting_n--;
-        t->gets++;
-        const struct stream_kind *kind = find_kind(t, l->stream);
+        mv->waiting_head = (mv->waiting_head + 1) % LETTERS_MAX;
+        mv->waiting_n--;
+        mv->gets++;
+        const struct stream_kind *kind = find_kind(mv, l->stream);
 
-        fetch_message(t, l, kind && kind->direct ? STEP_DIRECT_GET : STEP_LEADER_GET);
+        fetch_message(mv, l, kind && kind->direct ? STEP_DIRECT_GET : STEP_LEADER_GET);
     }
 }
 
-static void copy_to_dead(struct mover *t, struct dead_letter *l, const struct bus_stored *m)
+static void copy_to_dead(struct mover *mv, struct dead_letter *l, const struct bus_stored *m)
 {
     struct buf headers = {0};
 
     if (m->headers.len + m->payload.len + HEADERS_MAX >
-        nats_server(t->links[LINK_REQUESTS])->payload_max) {
+        nats_server(mv->links[LINK_REQUESTS])->payload_max) {
         kith_progress(
             "dead message %llu of %s stays in its queue: it is too large for more headers",
             (unsigned long long)l->seq, l->stream);
-        finish_letter(t, l);
+        finish_letter(mv, l);
         return;
     }
     bus_headers_copy(&headers, m->headers);
@@ -164,17 +165,17 @@ static void copy_to_dead(struct mover *t, struct dead_letter *l, const struct bu
                l->stream, l->consumer, (unsigned long long)l->seq, BYTES_ARG(m->time),
                BYTES_ARG(m->subject), (unsigned long long)l->tries);
     l->bytes = m->payload.len;
-    t->bytes += l->bytes;
-    send_step(t, l, STEP_COPY,
+    mv->bytes += l->bytes;
+    send_step(mv, l, STEP_COPY,
               (struct nats_message){
-                  .subject = bytes_str(arena_printf(&t->mem, "dead.%s.%s." BYTES_FMT, l->stream,
+                  .subject = bytes_str(arena_printf(&mv->mem, "dead.%s.%s." BYTES_FMT, l->stream,
                                                     l->consumer, BYTES_ARG(m->subject))),
                   .headers = buf_bytes(&headers),
                   .payload = m->payload});
     buf_deinit(&headers);
 }
 
-static void on_fetched(struct mover *t, struct dead_letter *l, const struct nats_frame *f)
+static void on_fetched(struct mover *mv, struct dead_letter *l, const struct nats_frame *f)
 {
     struct bytes headers = nats_frame_lines(f->headers);
     struct bus_stored m = {.subject = nats_frame_header(headers, "Nats-Subject"),
@@ -183,18 +184,18 @@ static void on_fetched(struct mover *t, struct dead_letter *l, const struct nats
                            .time = nats_frame_header(headers, "Nats-Time-Stamp")};
 
     if (l->step == STEP_DIRECT_GET && !m.subject.len) {
-        fetch_message(t, l, STEP_LEADER_GET);
+        fetch_message(mv, l, STEP_LEADER_GET);
         return;
     }
-    int r = l->step == STEP_DIRECT_GET ? 0 : bus_stored_read(&m, f, &t->mem);
+    int r = l->step == STEP_DIRECT_GET ? 0 : bus_stored_parse(&m, f, &mv->mem);
 
-    t->gets--;
+    mv->gets--;
     if (r == BUS_READ_ERROR)
-        release_letter(t, l);
+        release_letter(mv, l);
     else if (r == BUS_NONE) /* Already moved, or deleted. */
-        finish_letter(t, l);
+        finish_letter(mv, l);
     else
-        copy_to_dead(t, l, &m);
+        copy_to_dead(mv, l, &m);
 }
 
 /* ---- removing the original ---- */
@@ -202,74 +203,74 @@ static void on_fetched(struct mover *t, struct dead_letter *l, const struct nats
 /* Acknowledges the message as a worker would. If it were deleted by sequence number, the consumer's store would
  * still list it as in flight. The next leader (nats-server 2.10) would then repair that store from memory, and lose
  * track of letters not yet moved. */
-static void ack_original(struct mover *t, struct dead_letter *l)
+static void ack_original(struct mover *mv, struct dead_letter *l)
 {
-    const char *to = arena_printf(&t->mem, "$JS.ACK.%s.%s.%llu.%llu.%lld.0.0", l->stream,
+    const char *to = arena_printf(&mv->mem, "$JS.ACK.%s.%s.%llu.%llu.%lld.0.0", l->stream,
                                   l->consumer, (unsigned long long)l->tries,
                                   (unsigned long long)l->seq, (long long)INT64_MAX);
 
-    send_step(t, l, STEP_REMOVE,
+    send_step(mv, l, STEP_REMOVE,
               (struct nats_message){.subject = bytes_str(to), .payload = bytes_str("+ACK")});
 }
 
 /* A dead message is removed from a queue. It stays in a stream, where other consumers may still read it. */
-static void remove_original(struct mover *t, struct dead_letter *l)
+static void remove_original(struct mover *mv, struct dead_letter *l)
 {
-    const struct stream_kind *kind = find_kind(t, l->stream);
+    const struct stream_kind *kind = find_kind(mv, l->stream);
 
     if (!kind)
-        send_step(t, l, STEP_STREAM_INFO,
+        send_step(mv, l, STEP_STREAM_INFO,
                   (struct nats_message){.subject = bytes_str(arena_printf(
-                                            &t->mem, "$JS.API.STREAM.INFO.%s", l->stream))});
+                                            &mv->mem, "$JS.API.STREAM.INFO.%s", l->stream))});
     else if (!kind->queue)
-        finish_letter(t, l);
+        finish_letter(mv, l);
     else
-        ack_original(t, l);
+        ack_original(mv, l);
 }
 
-static void on_stream_info(struct mover *t, struct dead_letter *l, json_t *info)
+static void on_stream_info(struct mover *mv, struct dead_letter *l, json_t *info)
 {
     if (!info) {
-        release_letter(t, l);
+        release_letter(mv, l);
         return;
     }
-    struct stream_kind *kind = &t->kinds[t->kinds_at++ % STREAM_CACHE_SIZE];
+    struct stream_kind *kind = &mv->kinds[mv->next_kind++ % STREAM_CACHE_SIZE];
 
     kind->queue = bus_is_queue(info);
     kind->direct = json_is_true(json_object_get(json_object_get(info, "config"), "allow_direct")) &&
-                   nats_replicas_agree(nats_server(t->links[LINK_REQUESTS]));
+                   nats_replicas_agree(nats_server(mv->links[LINK_REQUESTS]));
     kind->until_us = clock_now_us() + STREAM_CACHE_TTL_US;
     memcpy(kind->stream, l->stream, sizeof(kind->stream));
-    remove_original(t, l);
+    remove_original(mv, l);
 }
 
 /* ---- responses ---- */
 
-static void on_response(struct mover *t, struct dead_letter *l, const struct nats_frame *f)
+static void on_response(struct mover *mv, struct dead_letter *l, const struct nats_frame *f)
 {
     struct bus_refusal refusal;
 
     if (l->step == STEP_DIRECT_GET || l->step == STEP_LEADER_GET) {
-        on_fetched(t, l, f);
+        on_fetched(mv, l, f);
         return;
     }
     if (l->step == STEP_REMOVE) { /* Success is an empty reply. */
         if (nats_frame_status(f))
-            release_letter(t, l);
+            release_letter(mv, l);
         else
-            finish_letter(t, l);
+            finish_letter(mv, l);
         return;
     }
     json_t *parsed = bus_parse_response(f->payload, &refusal);
 
     if (l->step == STEP_STREAM_INFO) {
-        on_stream_info(t, l, parsed);
+        on_stream_info(mv, l, parsed);
     } else { /* STEP_COPY */
-        t->bytes -= l->bytes;
+        mv->bytes -= l->bytes;
         if (parsed)
-            remove_original(t, l);
+            remove_original(mv, l);
         else
-            release_letter(t, l);
+            release_letter(mv, l);
     }
     json_decref(parsed);
 }
@@ -279,25 +280,25 @@ static bool copy_text(char *to, const char *text)
     return text && *text && snprintf(to, TEXT_MAX, "%s", text) < TEXT_MAX;
 }
 
-static void on_advisory(struct mover *t, const struct nats_frame *f)
+static void on_advisory(struct mover *mv, const struct nats_frame *f)
 {
     size_t at = 0;
 
-    while (t->letters[at].step != STEP_FREE)
+    while (mv->letters[at].step != STEP_FREE)
         at++;
-    struct dead_letter *l = &t->letters[at];
+    struct dead_letter *l = &mv->letters[at];
     json_t *parsed = json_loadb((const char *)f->payload.data, f->payload.len, 0, NULL);
 
     snprintf(l->ack, sizeof(l->ack), BYTES_FMT, BYTES_ARG(f->reply));
     l->seq = (uint64_t)json_integer_value(json_object_get(parsed, "stream_seq"));
     l->tries = (uint64_t)json_integer_value(json_object_get(parsed, "deliveries"));
-    t->n++;
+    mv->letters_n++;
     if (copy_text(l->stream, json_string_value(json_object_get(parsed, "stream"))) &&
         copy_text(l->consumer, json_string_value(json_object_get(parsed, "consumer"))) && l->seq) {
         l->step = STEP_QUEUED;
-        t->waiting[(t->waiting_from + t->waiting_n++) % LETTERS_MAX] = at;
+        mv->waiting[(mv->waiting_head + mv->waiting_n++) % LETTERS_MAX] = at;
     } else {
-        finish_letter(t, l); /* The advisory identifies no message. */
+        finish_letter(mv, l); /* The advisory identifies no message. */
     }
     json_decref(parsed);
 }
@@ -312,8 +313,8 @@ void bus_pull_send(struct bus_pull *p, struct nats *n, const char *stream, size_
     snprintf(subject, sizeof(subject), "$JS.API.CONSUMER.MSG.NEXT.%s." BUS_WORKERS, stream);
     snprintf(want, sizeof(want), "{\"batch\":%zu,\"expires\":%d000000000}", batch, BUS_PULL_S);
     *p = (struct bus_pull){.token = token,
-                           .left = batch,
-                           .expires_us = clock_now_us() + (BUS_PULL_S + PULL_LATE_S) * KITH_SEC};
+                           .remaining = batch,
+                           .expires_us = clock_now_us() + (BUS_PULL_S + PULL_GRACE_S) * KITH_SEC};
     nats_post(n, (struct nats_message){.subject = bytes_str(subject), .payload = bytes_str(want)},
               token);
 }
@@ -335,88 +336,88 @@ bool bus_pull_on_message(struct bus_pull *p)
 {
     if (!p->token)
         return false;
-    if (--p->left == 0)
+    if (--p->remaining == 0)
         p->token = 0;
     return true;
 }
 
-static void request_more(struct mover *t)
+static void request_more(struct mover *mv)
 {
-    if (!stopping && !bus_pull_is_pending(&t->pull) && LETTERS_MAX - t->n >= PULL_BATCH)
-        bus_pull_send(&t->pull, t->links[LINK_REQUESTS], BUS_ADVISORIES, PULL_BATCH,
-                      ++t->rounds * LETTERS_MAX);
-    fetch_queued(t);
+    if (!stopping && !bus_pull_is_pending(&mv->pull) && LETTERS_MAX - mv->letters_n >= PULL_BATCH)
+        bus_pull_send(&mv->pull, mv->links[LINK_REQUESTS], BUS_ADVISORIES, PULL_BATCH,
+                      ++mv->token_counter * LETTERS_MAX);
+    fetch_queued(mv);
     if (!stopping)
-        later_pull_more(&t->later);
-    arena_reset(&t->mem);
+        later_pull_more(&mv->later);
+    arena_reset(&mv->mem);
 }
 
-static void on_frame(struct mover *t, size_t link, const struct nats_frame *f)
+static void on_frame(struct mover *mv, size_t link, const struct nats_frame *f)
 {
     struct nats_delivery delivery;
     uint64_t token;
 
     if (link == LINK_DELAYS) {
-        later_on_frame(&t->later, f);
-    } else if (nats_token(t->links[link], f, &token)) {
-        struct dead_letter *l = &t->letters[token % LETTERS_MAX];
+        later_on_frame(&mv->later, f);
+    } else if (nats_parse_token(mv->links[link], f, &token)) {
+        struct dead_letter *l = &mv->letters[token % LETTERS_MAX];
 
-        if (!bus_pull_on_reply(&t->pull, token) && l->step != STEP_FREE && l->token == token)
-            on_response(t, l, f);
-    } else if (nats_delivery_read(&delivery, f->reply) && bus_pull_on_message(&t->pull)) {
-        on_advisory(t, f);
+        if (!bus_pull_on_reply(&mv->pull, token) && l->step != STEP_FREE && l->token == token)
+            on_response(mv, l, f);
+    } else if (nats_delivery_read(&delivery, f->reply) && bus_pull_on_message(&mv->pull)) {
+        on_advisory(mv, f);
     }
 }
 
 /* Discards all work in flight after a server was lost. */
-static void reset_mover(struct mover *t)
+static void reset_mover(struct mover *mv)
 {
     for (size_t i = 0; i < LETTERS_MAX; i++)
-        t->letters[i].step = STEP_FREE;
-    t->n = t->gets = t->bytes = t->waiting_n = 0;
-    t->pull.token = 0;
-    t->links = NULL;
-    later_reset(&t->later);
+        mv->letters[i].step = STEP_FREE;
+    mv->letters_n = mv->gets = mv->bytes = mv->waiting_n = 0;
+    mv->pull.token = 0;
+    mv->links = NULL;
+    later_reset(&mv->later);
 }
 
 /* A "no more messages" status is not progress while other requests await responses. */
-static bool is_progress(const struct mover *t, size_t link, const struct nats_frame *f)
+static bool is_progress(const struct mover *mv, size_t link, const struct nats_frame *f)
 {
-    return !nats_frame_status(f) || !(link == LINK_DELAYS ? t->later.n : t->n);
+    return !nats_frame_status(f) || !(link == LINK_DELAYS ? mv->later.inflight_n : mv->letters_n);
 }
 
 /* Handles all received frames, or waits if there were none. */
-static int poll_links(struct mover *t, kith_time until_us)
+static int poll_links(struct mover *mv, kith_time until_us)
 {
     struct nats_frame f;
     bool any = false;
     int r;
 
     for (size_t i = 0; i < BUS_LINKS; i++) {
-        while ((r = nats_next(t->links[i], &f, /* until_us= */ 0)) == 0) {
-            if (is_progress(t, i, &f))
-                t->progress_us[i == LINK_DELAYS ? LINK_DELAYS : LINK_REQUESTS] = clock_now_us();
-            on_frame(t, i, &f);
-            request_more(t);
+        while ((r = nats_next(mv->links[i], &f, /* until_us= */ 0)) == 0) {
+            if (is_progress(mv, i, &f))
+                mv->progress_us[i == LINK_DELAYS ? LINK_DELAYS : LINK_REQUESTS] = clock_now_us();
+            on_frame(mv, i, &f);
+            request_more(mv);
             any = true;
         }
-        if (r == NATS_LOST || nats_keepalive(t->links[i]) == NATS_LOST)
+        if (r == NATS_LOST || nats_keepalive(mv->links[i]) == NATS_LOST)
             return NATS_LOST;
     }
-    if (any && t->n >= COALESCE_MIN)
+    if (any && mv->letters_n >= COALESCE_MIN)
         nanosleep(&(struct timespec){.tv_nsec = COALESCE_NS}, NULL);
-    return any ? 0 : nats_wait(t->links, BUS_LINKS, until_us);
+    return any ? 0 : nats_wait(mv->links, BUS_LINKS, until_us);
 }
 
 /* Whether dead letters or delayed messages have timed out. They have separate timers, because one stream may work
  * while the other has no leader. */
-static bool is_stuck(const struct mover *t)
+static bool is_stuck(const struct mover *mv)
 {
     kith_time since_us = clock_now_us() - RESPONSE_TIMEOUT_S * KITH_SEC;
 
-    return (t->n && t->progress_us[LINK_REQUESTS] < since_us) ||
-           (t->later.n && t->progress_us[LINK_DELAYS] < since_us) ||
-           (t->progress_us[LINK_REQUESTS] < since_us - BUS_PULL_S * KITH_SEC);
+    return (mv->letters_n && mv->progress_us[LINK_REQUESTS] < since_us) ||
+           (mv->later.inflight_n && mv->progress_us[LINK_DELAYS] < since_us) ||
+           (mv->progress_us[LINK_REQUESTS] < since_us - BUS_PULL_S * KITH_SEC);
 }
 
 static void on_sigterm(int number)
@@ -427,40 +428,40 @@ static void on_sigterm(int number)
 
 /* Finishes the work in flight before exiting. The next process would repeat it, possibly after the deduplication ids
  * are gone: after a long stop, or once the bus has grown. */
-static void drain_and_exit(struct mover *t, bool healthy)
+static void drain_and_exit(struct mover *mv, bool healthy)
 {
     kith_time until_us = clock_now_us() + DRAIN_US;
 
-    while (healthy && (t->n || t->later.n) && clock_now_us() < until_us)
-        healthy = poll_links(t, until_us) != NATS_LOST;
+    while (healthy && (mv->letters_n || mv->later.inflight_n) && clock_now_us() < until_us)
+        healthy = poll_links(mv, until_us) != NATS_LOST;
     for (size_t i = 0; healthy && i < BUS_LINKS; i++)
-        (void)nats_flush(t->links[i], until_us);
+        (void)nats_flush(mv->links[i], until_us);
     raise(SIGTERM);
 }
 
-bool bus_move(struct nats *const *links, kith_time until_us)
+bool bus_move_messages(struct nats *const *links, kith_time until_us)
 {
-    static struct mover t; /* too large for the stack */
+    static struct mover mv; /* too large for the stack */
     bool healthy = true;
 
     for (size_t i = 0; i < BUS_LINKS; i++) /* Time between calls does not count as silence. */
-        t.progress_us[i] =
-            t.links ? t.progress_us[i] + (clock_now_us() - t.returned_us) : clock_now_us();
-    t.links = links;
-    t.later.link = links[LINK_DELAYS];
+        mv.progress_us[i] =
+            mv.links ? mv.progress_us[i] + (clock_now_us() - mv.returned_us) : clock_now_us();
+    mv.links = links;
+    mv.later.link = links[LINK_DELAYS];
     signal(SIGTERM, on_sigterm);
     while (healthy && !stopping && clock_now_us() < until_us) {
-        request_more(&t);
-        healthy = poll_links(&t, kith_time_min(clock_now_us() + POLL_US, until_us)) != NATS_LOST &&
-                  !is_stuck(&t);
+        request_more(&mv);
+        healthy = poll_links(&mv, kith_time_min(clock_now_us() + POLL_US, until_us)) != NATS_LOST &&
+                  !is_stuck(&mv);
     }
     signal(SIGTERM, SIG_DFL);
     if (stopping)
-        drain_and_exit(&t, healthy);
-    arena_deinit(&t.mem);
-    t.mem = (struct arena){0};
-    t.returned_us = clock_now_us();
+        drain_and_exit(&mv, healthy);
+    arena_deinit(&mv.mem);
+    mv.mem = (struct arena){0};
+    mv.returned_us = clock_now_us();
     if (!healthy)
-        reset_mover(&t);
+        reset_mover(&mv);
     return healthy;
 }

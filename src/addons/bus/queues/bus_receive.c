@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define READ_AHEAD       16 /* Messages per read-ahead; a server drops a client that is 64 MB behind. */
-#define READ_AHEAD_AFTER 3 /* Consecutive messages after which read-ahead starts. */
-#define AHEAD_US         (2 * KITH_SEC)
+#define READ_AHEAD            16 /* Messages per read-ahead; a server drops a client that is 64 MB behind. */
+#define READ_AHEAD_AFTER      3 /* Consecutive messages after which read-ahead starts. */
+#define READ_AHEAD_TIMEOUT_US (2 * KITH_SEC)
 
 struct prefetch {
     struct arena mem;
@@ -19,11 +19,11 @@ struct prefetch {
 
 struct receiver {
     struct bus_link *b;
-    const struct bus_receiving *options;
-    uint64_t left;     /* Remainder of the count. */
-    uint64_t seq;      /* The next sequence number to read. */
-    bool ranked;       /* the queue has priorities */
-    uint64_t in_a_row; /* Consecutive messages that were available immediately. */
+    const struct bus_receive_options *options;
+    uint64_t remaining; /* Remainder of the count. */
+    uint64_t seq;       /* The next sequence number to read. */
+    bool ranked;        /* the queue has priorities */
+    uint64_t in_a_row;  /* Consecutive messages that were available immediately. */
     struct prefetch ahead;
 };
 
@@ -31,42 +31,43 @@ enum { RECEIVE_NONE = -1 }; /* In addition to the exit statuses: no message is a
 
 static void on_prefetched(void *arg, size_t i, const struct nats_frame *f)
 {
-    struct prefetch *a = arg;
+    struct prefetch *pf = arg;
 
-    (void)bus_stored_read(&a->messages[i], f, &a->mem);
+    (void)bus_stored_parse(&pf->messages[i], f, &pf->mem);
 }
 
 /* Prefetches the next sequence numbers, because single requests are bound by latency. At the first missing message,
  * peek_next() falls back to single requests. */
 static void read_ahead(struct receiver *r)
 {
-    struct prefetch *a = &r->ahead;
+    struct prefetch *pf = &r->ahead;
     struct nats_message requests[READ_AHEAD];
 
-    arena_reset(&a->mem);
-    memset(a->messages, 0, sizeof(a->messages));
-    a->at = 0;
+    arena_reset(&pf->mem);
+    memset(pf->messages, 0, sizeof(pf->messages));
+    pf->at = 0;
     for (size_t i = 0; i < READ_AHEAD; i++)
         requests[i] = (struct nats_message){
             .subject =
-                bytes_str(arena_printf(&a->mem, "$JS.API.STREAM.MSG.GET.%s", r->options->name)),
-            .payload = bytes_str(arena_printf(&a->mem, "{\"seq\":%" PRIu64 "}", r->seq + i))};
-    (void)nats_request_all(r->b->nats, requests, READ_AHEAD, on_prefetched, a,
-                           clock_now_us() + AHEAD_US);
+                bytes_str(arena_printf(&pf->mem, "$JS.API.STREAM.MSG.GET.%s", r->options->name)),
+            .payload = bytes_str(arena_printf(&pf->mem, "{\"seq\":%" PRIu64 "}", r->seq + i))};
+    (void)nats_request_all(r->b->nats, requests, READ_AHEAD, on_prefetched, pf,
+                           clock_now_us() + READ_AHEAD_TIMEOUT_US);
 }
 
 /* Delivers the next message without consuming it. */
 static int peek_next(struct receiver *r)
 {
-    struct prefetch *a = &r->ahead;
+    struct prefetch *pf = &r->ahead;
     struct bus_stored m;
 
-    if (r->in_a_row >= READ_AHEAD_AFTER && (a->at == READ_AHEAD || r->in_a_row == READ_AHEAD_AFTER))
+    if (r->in_a_row >= READ_AHEAD_AFTER &&
+        (pf->at == READ_AHEAD || r->in_a_row == READ_AHEAD_AFTER))
         read_ahead(r);
-    if (r->in_a_row >= READ_AHEAD_AFTER && a->messages[a->at].seq == r->seq) {
+    if (r->in_a_row >= READ_AHEAD_AFTER && pf->messages[pf->at].seq == r->seq) {
         r->seq++;
         r->in_a_row++;
-        return r->options->deliver(r->options->user, &a->messages[a->at++], 0);
+        return r->options->deliver(r->options->user, &pf->messages[pf->at++], 0);
     }
     int found = bus_stored_next(r->b, &m, r->options->name, r->seq, ">", r->b->conn->mem);
 
@@ -167,8 +168,8 @@ static int receive_all(struct receiver *r, int (*next)(struct receiver *r))
         int status = next(r);
 
         arena_reset(r->b->conn->mem);
-        if (status == KITH_DONE && r->left != 1) {
-            r->left -= r->left > 0;
+        if (status == KITH_DONE && r->remaining != 1) {
+            r->remaining -= r->remaining > 0;
             if (!r->options->waits || clock_now_us() < r->options->until_us)
                 continue;
             status = RECEIVE_NONE;
@@ -178,9 +179,10 @@ static int receive_all(struct receiver *r, int (*next)(struct receiver *r))
         if (!r->options->waits)
             return KITH_DONE;
         if (clock_now_us() >= r->options->until_us)
-            return r->left ? kith_failed("%llu of the messages did not arrive within the timeout",
-                                         (unsigned long long)r->left)
-                           : KITH_DONE;
+            return r->remaining
+                       ? kith_failed("%llu of the messages did not arrive within the timeout",
+                                     (unsigned long long)r->remaining)
+                       : KITH_DONE;
         connection_pause();
     }
 }
@@ -213,12 +215,12 @@ static int check_exists(struct bus_link *b, const char *name, bool queue, bool *
                                : kith_failed("%s: %s", name, refusal.text);
 }
 
-int bus_receive(struct bus_link *b, const struct bus_receiving *options)
+int bus_receive(struct bus_link *b, const struct bus_receive_options *options)
 {
-    struct receiver r = {.b = b, .options = options, .left = options->count};
+    struct receiver r = {.b = b, .options = options, .remaining = options->count};
     int status = check_exists(b, options->name, options->consumes, &r.ranked);
 
-    b->end_us = options->waits ? options->until_us : 0;
+    b->wait_end_us = options->waits ? options->until_us : 0;
     if (status == KITH_DONE)
         status = receive_all(&r, options->consumes ? consume_next : peek_next);
     arena_deinit(&r.ahead.mem);

@@ -3,7 +3,7 @@
 /* Reads the messages of a queue or stream, and continues with another server when one is lost. */
 #include "addons/bus/nats/bus_link.h"
 
-struct bus_receiving {
+struct bus_receive_options {
     const char *name;
     bool consumes;  /* Act as a worker of a queue: acknowledge each message once it is delivered. */
     uint64_t count; /* 0: no limit */
@@ -16,6 +16,6 @@ struct bus_receiving {
 };
 
 /* Returns an exit status, and has reported any error on stderr. It resets the arena of the daemon's connection. */
-int bus_receive(struct bus_link *b, const struct bus_receiving *options);
+int bus_receive(struct bus_link *b, const struct bus_receive_options *options);
 
 #endif

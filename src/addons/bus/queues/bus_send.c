@@ -61,24 +61,24 @@ static int send_stdin(struct bus_link *b, const struct destination *to, const ch
 }
 
 /* Strips a byte-order mark from the first line, and a trailing CR from any line. */
-static struct bytes plain_line(struct bytes line, bool first)
+static struct bytes trim_line(struct bytes line, bool first)
 {
-    struct bytes mark = bytes_str("\xEF\xBB\xBF");
+    struct bytes bom = bytes_str("\xEF\xBB\xBF");
 
-    if (first && bytes_starts(line, mark))
-        line = bytes_of(line.data + mark.len, line.len - mark.len);
+    if (first && bytes_starts(line, bom))
+        line = bytes_of(line.data + bom.len, line.len - bom.len);
     line.len -= line.len && line.data[line.len - 1] == '\r';
     return line;
 }
 
 /* Adds the number of stored lines to *stored_n. */
-static int store_some(struct bus_link *b, const struct bus_outgoing *messages, size_t n,
-                      uint64_t *stored_n)
+static int store_batch(struct bus_link *b, const struct bus_outgoing *messages, size_t n,
+                       uint64_t *stored_n)
 {
     bus_reset_deadline(b);
     int status = bus_store(b, messages, n);
 
-    *stored_n += b->stored;
+    *stored_n += b->stored_n;
     return status;
 }
 
@@ -104,16 +104,16 @@ static int store_lines(struct bus_link *b, const struct destination *to, struct 
         messages[n] = (struct bus_outgoing){
             .subject = buf_bytes(&to->subject),
             .headers = buf_bytes(&to->headers),
-            .payload = plain_line(bytes_of(text->data + at, len), !*stored_n && !n),
+            .payload = trim_line(bytes_of(text->data + at, len), !*stored_n && !n),
             .id = ids[n].s};
         at += len + (end != NULL);
         if (++n == BUS_BATCH_MAX) {
-            status = store_some(b, messages, n, stored_n);
+            status = store_batch(b, messages, n, stored_n);
             n = 0;
         }
     }
     if (status == KITH_DONE && n)
-        status = store_some(b, messages, n, stored_n);
+        status = store_batch(b, messages, n, stored_n);
     memmove(text->data, text->data + at, text->len - at);
     text->len -= at;
     return status;
@@ -153,7 +153,7 @@ static int check_not_copy(struct bus_link *b, const char *to)
     char what[160];
 
     if (!remote || !subject_is_stream(name) || name.len > NAME_BYTES ||
-        !bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, name)))
+        !bus_is_allowed(b, ACCESS_RIGHT_SEE, authority_object(OBJECT_KIND_STREAM, name)))
         return KITH_DONE;
     snprintf(what, sizeof(what), "STREAM.INFO." BYTES_FMT, BYTES_ARG(name));
     json_t *info = bus_api_try(b, what, NULL, &refusal);
@@ -176,7 +176,7 @@ static int find_subject(struct bus_link *b, const char *to, const char *priority
     if (!subject_is_stream(bytes_str(to)) || strlen(to) > NAME_BYTES)
         return KITH_DONE;
     if (!priority &&
-        !bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, bytes_str(to))))
+        !bus_is_allowed(b, ACCESS_RIGHT_SEE, authority_object(OBJECT_KIND_STREAM, bytes_str(to))))
         return KITH_DONE;
     snprintf(what, sizeof(what), "STREAM.INFO.%s", to);
     json_t *info = bus_api_try(b, what, NULL, &refusal);
@@ -231,7 +231,7 @@ static int add_delay(struct bus_link *b, struct destination *to, int64_t delay_m
         bus_is_unroutable(b, (struct nats_message){.subject = buf_bytes(&to->subject)});
     int status = unroutable ? bus_fail_unroutable(b, buf_bytes(&to->subject)) : KITH_DONE;
 
-    if (!unroutable && bus_may(b, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)))
+    if (!unroutable && bus_is_allowed(b, ACCESS_RIGHT_RUN, authority_wildcard(OBJECT_KIND_ANY)))
         status = bus_dead_prepare(b);
     buf_printf(&subject, "later." BYTES_FMT, BYTES_ARG(buf_bytes(&to->subject)));
     buf_deinit(&to->subject);
@@ -240,7 +240,7 @@ static int add_delay(struct bus_link *b, struct destination *to, int64_t delay_m
     return status;
 }
 
-int bus_send(struct bus_link *b, const struct bus_sending *s)
+int bus_send(struct bus_link *b, const struct bus_send_options *s)
 {
     const char *id = s->id;
     struct destination to = {0};

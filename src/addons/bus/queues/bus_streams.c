@@ -7,9 +7,9 @@
 
 #define NAME_MAX_BYTES        64
 #define REMOTE_NAME_MAX_BYTES 96 /* For NAME@CLUSTER. */
-#define NS_OF_MS              INT64_C(1000000)
+#define NS_PER_MS             INT64_C(1000000)
 
-static json_int_t number_in(const json_t *object, const char *name)
+static json_int_t int_field(const json_t *object, const char *name)
 {
     return json_integer_value(json_object_get(object, name));
 }
@@ -37,7 +37,7 @@ const char *bus_rank_priority(size_t rank)
     return ranks[rank].priority;
 }
 
-bool bus_priority_known(const char *text)
+bool bus_priority_is_valid(const char *text)
 {
     for (size_t i = 0; i < BUS_RANKS; i++) {
         if (strcmp(ranks[i].priority, text) == 0)
@@ -79,7 +79,7 @@ int bus_check_name(const char *name)
 /* Returns JSON null for "no limit", which the servers express as 0 or -1. */
 static json_t *limit_to_json(const json_t *config, const char *name, json_int_t unit)
 {
-    json_int_t value = number_in(config, name);
+    json_int_t value = int_field(config, name);
 
     return value > 0 ? json_integer(value / unit) : json_null();
 }
@@ -90,12 +90,13 @@ static json_t *describe_common(const json_t *info)
     const json_t *config = json_object_get(info, "config"), *state = json_object_get(info, "state");
     const json_t *cluster = json_object_get(info, "cluster");
 
-    return json_pack(
-        "{s:o, s:o, s:I, s:I, s:o, s:o, s:o, s:I, s:o*}", "name", ref_field(config, "name"),
-        "subjects", ref_field(config, "subjects"), "messages", number_in(state, "messages"),
-        "bytes", number_in(state, "bytes"), "limit", limit_to_json(config, "max_msgs", 1), "size",
-        limit_to_json(config, "max_bytes", 1), "age_ms", limit_to_json(config, "max_age", NS_OF_MS),
-        "servers", number_in(config, "num_replicas"), "leader", ref_field(cluster, "leader"));
+    return json_pack("{s:o, s:o, s:I, s:I, s:o, s:o, s:o, s:I, s:o*}", "name",
+                     ref_field(config, "name"), "subjects", ref_field(config, "subjects"),
+                     "messages", int_field(state, "messages"), "bytes", int_field(state, "bytes"),
+                     "limit", limit_to_json(config, "max_msgs", 1), "size",
+                     limit_to_json(config, "max_bytes", 1), "age_ms",
+                     limit_to_json(config, "max_age", NS_PER_MS), "servers",
+                     int_field(config, "num_replicas"), "leader", ref_field(cluster, "leader"));
 }
 
 static json_t *delays_in_ms(const json_t *waits)
@@ -105,13 +106,13 @@ static json_t *delays_in_ms(const json_t *waits)
     size_t i;
 
     json_array_foreach(waits, i, wait)
-        json_array_append_new(ret, json_integer(json_integer_value(wait) / NS_OF_MS));
+        json_array_append_new(ret, json_integer(json_integer_value(wait) / NS_PER_MS));
     return ret;
 }
 
 static void add_to_field(json_t *queue, const char *name, json_int_t more)
 {
-    json_object_set_new(queue, name, json_integer(number_in(queue, name) + more));
+    json_object_set_new(queue, name, json_integer(int_field(queue, name) + more));
 }
 
 /* Adds one consumer's settings, and its counts of pending and in-flight messages. */
@@ -127,11 +128,11 @@ static int describe_workers(struct bus_link *b, json_t *queue, const char *name,
     /* 404: a queue that another tool created without this consumer. */
     if (!info && refusal.code != 404)
         return refusal.code ? kith_failed("%s: %s", name, refusal.text) : KITH_FAILED;
-    add_to_field(queue, "waiting", number_in(info, "num_pending"));
-    add_to_field(queue, "taken", number_in(info, "num_ack_pending"));
+    add_to_field(queue, "waiting", int_field(info, "num_pending"));
+    add_to_field(queue, "taken", int_field(info, "num_ack_pending"));
     json_object_set_new(queue, "deadline_ms",
-                        json_integer(number_in(config, "ack_wait") / NS_OF_MS));
-    json_object_set_new(queue, "tries", json_integer(number_in(config, "max_deliver")));
+                        json_integer(int_field(config, "ack_wait") / NS_PER_MS));
+    json_object_set_new(queue, "tries", json_integer(int_field(config, "max_deliver")));
     json_object_set_new(queue, "backoff_ms", delays_in_ms(json_object_get(config, "backoff")));
     json_decref(info);
     return KITH_DONE;
@@ -147,10 +148,11 @@ static int describe_queue(struct bus_link *b, json_t *queue, const json_t *info,
             status = describe_workers(b, queue, name, i);
     }
     /* An outbound queue for another cluster. */
-    if (!number_in(json_object_get(info, "state"), "consumer_count"))
+    if (!int_field(json_object_get(info, "state"), "consumer_count"))
         json_object_set_new(queue, "waiting", ref_field(queue, "messages"));
     if (status == KITH_DONE &&
-        bus_may(b, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_STREAM, bytes_str(BUS_DEAD))))
+        bus_is_allowed(b, ACCESS_RIGHT_SEE,
+                       authority_object(OBJECT_KIND_STREAM, bytes_str(BUS_DEAD))))
         json_object_set_new(queue, "dead", json_integer((json_int_t)bus_dead_count(b, name)));
     return status;
 }
@@ -211,13 +213,13 @@ static int add_rows(struct bus_link *b, json_t *rows, const json_t *streams, boo
     return status;
 }
 
-int bus_streams_describe(struct bus_link *b, bool queues, json_t **ret)
+int bus_stream_describe_all(struct bus_link *b, bool queues, json_t **ret)
 {
     json_t *rows = json_array(), *streams = bus_list_streams(b);
     int status = streams ? add_rows(b, rows, streams, queues) : KITH_FAILED;
 
     json_decref(streams);
-    bus_growing_warn(bus_growth(b));
+    bus_growing_warn(bus_read_grow_marker(b));
     if (status == KITH_DONE)
         *ret = rows;
     else

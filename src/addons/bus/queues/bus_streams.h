@@ -13,7 +13,7 @@ int bus_check_name(const char *name);
 /* On success *ret is a new object, or a new array of such objects, with the fields that `kith queue -o json` prints.
  * The list omits the streams that Kith itself uses, except that of dead letters. */
 int bus_stream_describe(struct bus_link *b, const char *name, bool queue, json_t **ret);
-int bus_streams_describe(struct bus_link *b, bool queues, json_t **ret);
+int bus_stream_describe_all(struct bus_link *b, bool queues, json_t **ret);
 
 /* Fails if `queue` does not match the stream's kind. */
 int bus_stream_remove(struct bus_link *b, const char *name, bool queue);
@@ -27,7 +27,7 @@ int bus_queue_retry(struct bus_link *b, const char *name, uint64_t *ret_count);
 const char *bus_rank_suffix(size_t rank);
 const char *bus_rank_priority(size_t rank);
 json_t *bus_ranked_subjects(const char *queue);
-bool bus_priority_known(const char *text);
+bool bus_priority_is_valid(const char *text);
 bool bus_has_priorities(const json_t *info); /* `info` is JetStream's description of a stream */
 
 #endif

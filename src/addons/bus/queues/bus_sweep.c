@@ -5,7 +5,7 @@
 
 /* Dead letters that are being moved briefly appear lost too. So a queue must have the same first message for this
  * many sweeps. */
-#define SWEEPS 2
+#define SWEEPS_TO_CONFIRM 2
 /* A message that remains after that has another cause, such as a subject without a worker. It is retried only every
  * this many sweeps. */
 #define SWEEPS_RETRY 60
@@ -22,7 +22,7 @@ static json_t *query_api(struct bus_link *b, const char *what, const char *name)
     return bus_api_try(b, subject, NULL, &refusal);
 }
 
-static json_int_t state_of(const json_t *stream, const char *name)
+static json_int_t state_field(const json_t *stream, const char *name)
 {
     return json_integer_value(json_object_get(json_object_get(stream, "state"), name));
 }
@@ -32,8 +32,8 @@ static json_int_t state_of(const json_t *stream, const char *name)
 static json_int_t count_untracked(const json_t *before, const json_t *consumers,
                                   const json_t *after)
 {
-    json_int_t ret =
-        state_of(after, "messages") - (state_of(after, "last_seq") - state_of(before, "last_seq"));
+    json_int_t ret = state_field(after, "messages") -
+                     (state_field(after, "last_seq") - state_field(before, "last_seq"));
     const json_t *consumer;
     size_t i;
 
@@ -69,8 +69,8 @@ static json_t *floors_of(const json_t *consumers)
 
     json_array_foreach(consumers, i, consumer)
     {
-        bool any_out = json_integer_value(json_object_get(consumer, "num_ack_pending")) > 0;
-        const json_t *floor = json_object_get(consumer, any_out ? "ack_floor" : "delivered");
+        bool any_in_flight = json_integer_value(json_object_get(consumer, "num_ack_pending")) > 0;
+        const json_t *floor = json_object_get(consumer, any_in_flight ? "ack_floor" : "delivered");
 
         json_object_set(ret, json_string_value(json_object_get(consumer, "name")),
                         json_object_get(floor, "stream_seq"));
@@ -79,8 +79,8 @@ static json_t *floors_of(const json_t *consumers)
 }
 
 /* Builds the advisory that the server should have sent. */
-static struct bus_outgoing advisory_of(const char *queue, const char *consumer, json_int_t tries,
-                                       const struct bus_stored *m, struct arena *mem)
+static struct bus_outgoing build_advisory(const char *queue, const char *consumer, json_int_t tries,
+                                          const struct bus_stored *m, struct arena *mem)
 {
     json_t *body = json_pack("{s:s, s:s, s:I, s:I}", "stream", queue, "consumer", consumer,
                              "stream_seq", (json_int_t)m->seq, "deliveries", tries);
@@ -109,8 +109,8 @@ static void write_advisories(struct bus_link *b, const char *queue, const json_t
     struct arena mem = {0};
     struct bus_stored m = {0};
 
-    b->until_us = clock_now_us() + ADVISORIES_US;
-    while (more && clock_now_us() < b->until_us - SWEEP_US) {
+    b->deadline_us = clock_now_us() + ADVISORIES_US;
+    while (more && clock_now_us() < b->deadline_us - SWEEP_US) {
         struct bus_outgoing advisories[BUS_BATCH_MAX];
         size_t n = 0;
 
@@ -119,7 +119,7 @@ static void write_advisories(struct bus_link *b, const char *queue, const json_t
                                    &mem) == 0 &&
                    m.seq <= floor;
             if (more)
-                advisories[n++] = advisory_of(queue, name, tries, &m, &mem);
+                advisories[n++] = build_advisory(queue, name, tries, &m, &mem);
         }
         if (n && bus_store(b, advisories, n))
             more = false;
@@ -171,12 +171,12 @@ static void handle_suspect(struct sweep *s, json_t *suspects, const char *queue,
     if (previous != first || (is_below_any(first, now) && !is_below_any(first, floors)))
         sweeps = 0;
     json_object_set_new(suspects, queue, json_pack("[IIo]", first, ++sweeps, now));
-    if (sweeps % SWEEPS_RETRY == SWEEPS) {
+    if (sweeps % SWEEPS_RETRY == SWEEPS_TO_CONFIRM) {
         kith_progress("some messages of %s are neither pending nor in flight: checking them again",
                       queue);
         if (nats_server(s->link.nats)->clustered)
             change_leaders(&s->link, queue, consumers);
-    } else if (sweeps % SWEEPS_RETRY == SWEEPS + 1 &&
+    } else if (sweeps % SWEEPS_RETRY == SWEEPS_TO_CONFIRM + 1 &&
                nats_replicas_agree(nats_server(s->link.nats))) {
         write_all_advisories(&s->link, queue, consumers, floors);
     }
@@ -189,7 +189,7 @@ static void sweep_queue(struct sweep *s, json_t *suspects, const char *queue, co
     const json_t *consumers = json_object_get(list, "consumers");
 
     if (after && count_untracked(before, consumers, after) > 0)
-        handle_suspect(s, suspects, queue, state_of(after, "first_seq"), consumers);
+        handle_suspect(s, suspects, queue, state_field(after, "first_seq"), consumers);
     json_decref(after);
     json_decref(list);
 }
@@ -200,7 +200,7 @@ void sweep_queues(struct sweep *s)
     const json_t *stream;
     size_t i;
 
-    s->link.until_us = clock_now_us() + SWEEP_US;
+    s->link.deadline_us = clock_now_us() + SWEEP_US;
     json_t *all = bus_list_streams(&s->link);
 
     json_array_foreach(all, i, stream)
@@ -208,8 +208,8 @@ void sweep_queues(struct sweep *s)
         const char *name =
             json_string_value(json_object_get(json_object_get(stream, "config"), "name"));
 
-        if (s->link.nats && clock_now_us() < s->link.until_us && name && bus_is_queue(stream) &&
-            state_of(stream, "messages"))
+        if (s->link.nats && clock_now_us() < s->link.deadline_us && name && bus_is_queue(stream) &&
+            state_field(stream, "messages"))
             sweep_queue(s, suspects, name, stream);
     }
     json_decref(all);

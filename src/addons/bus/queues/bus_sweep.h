@@ -14,7 +14,7 @@
  */
 #include "addons/bus/nats/bus_link.h"
 
-#define SWEEP_EVERY (10 * KITH_SEC)
+#define SWEEP_INTERVAL (10 * KITH_SEC)
 
 /* An advisory is the server's notice that a message has used up its delivery attempts. A consumer's floor is the
  * sequence number up to which it has no message pending or in flight. */

@@ -4,11 +4,11 @@
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
 
-#define PLAN_US        (1 * KITH_SEC)
-#define UNANSWERED_MAX 10u
-#define IDLE_US        (20 * KITH_SEC)
-#define LANES_MAX      (2 * PARCEL_PLAN_LANES_MAX_ITEMS)
-#define BACKOFF_US     (4 * KITH_SEC)
+#define PLAN_INTERVAL_US (1 * KITH_SEC)
+#define UNANSWERED_MAX   10u
+#define IDLE_US          (20 * KITH_SEC)
+#define LANES_MAX        (2 * PARCEL_PLAN_LANES_MAX_ITEMS)
+#define BACKOFF_US       (4 * KITH_SEC)
 
 /* ---- lanes ---- */
 
@@ -21,8 +21,8 @@ void lane_set_name(char ret[LANE_NAME_SIZE], struct bytes name)
     ret[len] = '\0';
 }
 
-struct lane *replicator_lane(struct replicator *r, enum parcel_lane kind, bool home,
-                             struct bytes bridge, struct bytes name, bool make)
+struct lane *replicator_find_lane(struct replicator *r, enum parcel_lane kind, bool home,
+                                  struct bytes bridge, struct bytes name, bool make)
 {
     struct lane *l = r->lanes;
 
@@ -118,7 +118,7 @@ void replicator_set_error(struct replicator *r, struct lane *l, const char *why)
 static void request_copy(struct replicator *r, struct lane *l)
 {
     struct stream_info info;
-    int status = replicator_info(r, l->stream, &info);
+    int status = replicator_get_info(r, l->stream, &info);
 
     l->due_us = replicator_now(r) + HEARTBEAT_US;
     l->finished = status == LOOKUP_ABSENT && !l->planned &&
@@ -142,7 +142,7 @@ static kith_time run_lanes(struct replicator *r)
         else if (!l->home)
             request_copy(r, l);
         else if (l->kind == PARCEL_LANE_QUEUE)
-            replicator_offer(r, l);
+            replicator_send_offer(r, l);
         else
             replicator_take_over(r, l);
         if (replicator_timeouts(r) != timeouts)
@@ -176,7 +176,7 @@ static void send_plan_request(struct replicator *r)
     struct plan_parcels request = {.names = list};
 
     list_streams(r);
-    r->plan_us = replicator_now(r) + PLAN_US;
+    r->next_plan_us = replicator_now(r) + PLAN_INTERVAL_US;
     for (size_t i = 0; i < r->streams.n; i++) {
         struct bytes name = r->streams.names[i];
 
@@ -195,7 +195,8 @@ static void follow_plan(struct replicator *r, const struct parcel_plan *plan)
         l->finished = l->finished || l->planned;
     for (uint32_t i = 0; i < plan->lanes_n; i++) {
         const struct planned_lane *p = &plan->lanes[i];
-        struct lane *l = replicator_lane(r, p->lane, p->home, p->bridge, p->name, /* make= */ true);
+        struct lane *l =
+            replicator_find_lane(r, p->lane, p->home, p->bridge, p->name, /* make= */ true);
         uint32_t k = 0;
 
         while (k < plan->bridges_n && !bytes_equal(plan->bridges[k].name, p->bridge))
@@ -203,7 +204,7 @@ static void follow_plan(struct replicator *r, const struct parcel_plan *plan)
         l->planned = true;
         l->finished = false;
         l->cluster = k < plan->bridges_n ? plan->bridges[k].cluster : (struct ulid){{0}};
-        l->up = k < plan->bridges_n && plan->bridges[k].up;
+        l->bridge_up = k < plan->bridges_n && plan->bridges[k].up;
         lane_set_name(l->realm, p->realm);
     }
     free_lanes(r, /* all= */ false);
@@ -212,18 +213,18 @@ static void follow_plan(struct replicator *r, const struct parcel_plan *plan)
 /* The cleanup starts again when the plan or the list of streams has changed. */
 static void restart_cleanup(struct replicator *r, struct bytes encoded_plan)
 {
-    struct cleanup *t = &r->cleanup;
+    struct cleanup *cleanup = &r->cleanup;
     struct buf names = {0};
 
     for (size_t i = 0; i < r->streams.n; i++)
         buf_printf(&names, BYTES_FMT " ", BYTES_ARG(r->streams.names[i]));
     uint64_t hash = hash64_pair(encoded_plan, buf_bytes(&names));
 
-    if (hash != t->hash || t->n != r->streams.n) {
-        mem_free(t->due_us);
-        *t = (struct cleanup){.hash = hash,
-                              .due_us = mem_alloc(r->streams.n * sizeof(*t->due_us)),
-                              .n = r->streams.n};
+    if (hash != cleanup->hash || cleanup->n != r->streams.n) {
+        mem_free(cleanup->due_us);
+        *cleanup = (struct cleanup){.hash = hash,
+                                    .due_us = mem_alloc(r->streams.n * sizeof(*cleanup->due_us)),
+                                    .n = r->streams.n};
     }
     buf_deinit(&names);
 }
@@ -256,14 +257,14 @@ void replicator_on_plan(struct replicator *r, const struct parcel_plan *plan)
 
 /* Whether the batch refers to a local stream or queue that does not exist. The daemons know what is exported, but
  * not which streams exist. */
-static bool is_missing(struct replicator *r, const struct bridge_parcel *batch)
+static bool is_stream_missing(struct replicator *r, const struct bridge_parcel *batch)
 {
     struct stream_info info;
 
     if (batch->home || batch->lane > PARCEL_LANE_QUEUE ||
         (batch->lane == PARCEL_LANE_STREAM && batch->number))
         return false;
-    int status = replicator_info(r, arena_str(&r->mem, batch->name), &info);
+    int status = replicator_get_info(r, arena_str(&r->mem, batch->name), &info);
 
     return status == LOOKUP_ABSENT ||
            (status == 0 && info.queue != (batch->lane == PARCEL_LANE_QUEUE));
@@ -275,7 +276,7 @@ static void dispatch_on_lane(struct replicator *r, struct lane *l,
     l->received_us = replicator_now(r);
     if (batch->ended) {
         if (!l->home && l->kind != PARCEL_LANE_HANDOVER)
-            (void)replicator_end(r, l); /* on failure, the next query repeats it */
+            (void)replicator_end_lane(r, l); /* on failure, the next query repeats it */
     } else if (l->kind == PARCEL_LANE_QUEUE && !l->home && batch->shape) {
         replicator_on_offer(r, l, batch->shape);
     } else if (is_sender(l)) {
@@ -299,15 +300,15 @@ static void handle_batch(struct replicator *r, const struct carry_parcel *receiv
     if (bridge_parcel_decode(&batch, arena_bytes(&r->mem, received->parcel), &r->mem, &err))
         return;
     bool offers = batch.home && batch.shape && batch.lane <= PARCEL_LANE_QUEUE;
-    struct lane *l = replicator_lane(r, batch.lane, !batch.home, bridge, batch.name,
-                                     offers && count_lanes(r) < LANES_MAX);
+    struct lane *l = replicator_find_lane(r, batch.lane, !batch.home, bridge, batch.name,
+                                          offers && count_lanes(r) < LANES_MAX);
     uint64_t timeouts = replicator_timeouts(r);
 
     if (l && replicator_now(r) < l->backoff_until_us)
         return;
     if (l && offers)
         l->cluster = cluster;
-    if (is_missing(r, &batch))
+    if (is_stream_missing(r, &batch))
         send_to_daemon(r, bridge, &cluster,
                        &(struct bridge_parcel){
                            .lane = batch.lane, .name = batch.name, .home = true, .ended = true});
@@ -329,7 +330,8 @@ struct replicator *replicator_new(const struct replicator_io *io, uint64_t last_
 {
     struct replicator *r = mem_alloc(sizeof(*r));
 
-    *r = (struct replicator){.io = *io, .number = last_number, .busy_us = io->now_us(io->context)};
+    *r = (struct replicator){
+        .io = *io, .last_batch = last_number, .last_busy_us = io->now_us(io->context)};
     return r;
 }
 
@@ -345,9 +347,9 @@ void replicator_free(struct replicator *r)
 
 kith_time replicator_run(struct replicator *r)
 {
-    if (replicator_now(r) >= r->plan_us)
+    if (replicator_now(r) >= r->next_plan_us)
         send_plan_request(r);
-    return kith_time_min(run_lanes(r), r->plan_us);
+    return kith_time_min(run_lanes(r), r->next_plan_us);
 }
 
 /* Messages that wait in a closed queue need no service. */
@@ -358,10 +360,10 @@ bool replicator_poll_idle(struct replicator *r)
     for (const struct lane *l = r->lanes; l; l = l->next)
         busy = busy || !l->sending.closed_us;
     if (busy)
-        r->busy_us = replicator_now(r);
-    if (replicator_now(r) < r->busy_us + IDLE_US)
+        r->last_busy_us = replicator_now(r);
+    if (replicator_now(r) < r->last_busy_us + IDLE_US)
         return false;
-    r->busy_us = replicator_now(r);
+    r->last_busy_us = replicator_now(r);
     return true;
 }
 

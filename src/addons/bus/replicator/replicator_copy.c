@@ -5,33 +5,34 @@
 #include "lib/base/mem.h"
 
 /* The sequence number in the original; the last header that is added. */
-#define SEQUENCE "Kith-Sequence"
-#define TIME     "Kith-Time"
-#define LEFT_OUT "Kith-Left-Out"
+#define HEADER_SEQUENCE "Kith-Sequence"
+#define HEADER_TIME     "Kith-Time"
+#define HEADER_LEFT_OUT "Kith-Left-Out"
 
 bool replicator_unwrap(struct parcel_letter *message, const char *stream)
 {
-    struct bytes seq = nats_frame_header(message->headers, SEQUENCE);
+    struct bytes seq = nats_frame_header(message->headers, HEADER_SEQUENCE);
     size_t skip = bytes_str(stream).len + 1;
 
     if (!nats_number_read(&message->seq, seq) || message->subject.len <= skip)
         return false;
-    size_t own = (size_t)(seq.data - message->headers.data) + seq.len + 2;
+    size_t added_len = (size_t)(seq.data - message->headers.data) + seq.len + 2;
 
-    message->time = nats_frame_header(message->headers, TIME);
-    own = own < message->headers.len ? own : message->headers.len;
-    message->headers = bytes_of(message->headers.data + own, message->headers.len - own);
+    message->time = nats_frame_header(message->headers, HEADER_TIME);
+    added_len = added_len < message->headers.len ? added_len : message->headers.len;
+    message->headers =
+        bytes_of(message->headers.data + added_len, message->headers.len - added_len);
     message->subject = bytes_of(message->subject.data + skip, message->subject.len - skip);
     return true;
 }
 
 /* ---- the position of the copy ---- */
 
-static void add_seq_pair(struct copying *x, uint64_t source, uint64_t local)
+static void add_seq_pair(struct copying *cp, uint64_t source, uint64_t local)
 {
-    if (x->pairs_n % REPLICATOR_BATCH_MAX == 0)
-        x->pairs = mem_grow(x->pairs, x->pairs_n + REPLICATOR_BATCH_MAX, sizeof(*x->pairs));
-    x->pairs[x->pairs_n++] = (struct seq_pair){source, local};
+    if (cp->pairs_n % REPLICATOR_BATCH_MAX == 0)
+        cp->pairs = mem_grow(cp->pairs, cp->pairs_n + REPLICATOR_BATCH_MAX, sizeof(*cp->pairs));
+    cp->pairs[cp->pairs_n++] = (struct seq_pair){source, local};
 }
 
 /* Reads the position from the copy's last replicated message, skipping any that other publishers appended. */
@@ -77,18 +78,18 @@ static bool load_seq_pairs(struct replicator *r, struct lane *l, const struct st
 
 static bool load_copy(struct replicator *r, struct lane *l, const struct stream_info *info)
 {
-    struct copying *x = &l->copying;
+    struct copying *cp = &l->copying;
 
-    if (x->loaded && x->last_seq == info->last_seq &&
+    if (cp->loaded && cp->last_seq == info->last_seq &&
         bytes_equal_str(bytes_str(l->origin), info->origin))
         return true;
     lane_set_name(l->origin, bytes_str(info->origin));
-    x->seq = 0;
-    x->pairs_n = 0;
-    x->last_seq = info->last_seq;
-    x->loaded =
+    cp->seq = 0;
+    cp->pairs_n = 0;
+    cp->last_seq = info->last_seq;
+    cp->loaded =
         l->kind == PARCEL_LANE_STANDBY ? load_seq_pairs(r, l, info) : load_position(r, l, info);
-    return x->loaded;
+    return cp->loaded;
 }
 
 /* Ensures that a copy of exactly this source stream exists, and loads its position. Returns an error message, or
@@ -98,7 +99,7 @@ static const char *ensure_copy(struct replicator *r, struct lane *l,
 {
     const char *origin = arena_str(&r->mem, batch->origin);
     struct stream_info info;
-    int status = replicator_info(r, l->stream, &info);
+    int status = replicator_get_info(r, l->stream, &info);
 
     if (status == LOOKUP_UNKNOWN || info.parked)
         return BUS_NO_RESPONSE;
@@ -112,12 +113,12 @@ static const char *ensure_copy(struct replicator *r, struct lane *l,
     if (!same && !batch->shape)
         return "its copy must be recreated";
     if (batch->shape &&
-        ((status == 0 && !same && !replicator_delete(r, l, l->stream)) ||
+        ((status == 0 && !same && !replicator_delete_stream(r, l, l->stream)) ||
          (l->kind == PARCEL_LANE_STANDBY && !replicator_save_config(r, l, batch->shape)) ||
          !replicator_configure(r, l, same ? &info : NULL, batch->shape, origin)))
         return "its copy cannot be set up";
     l->copying.loaded = l->copying.loaded && same;
-    return (!same && replicator_info(r, l->stream, &info)) || !load_copy(r, l, &info)
+    return (!same && replicator_get_info(r, l->stream, &info)) || !load_copy(r, l, &info)
                ? BUS_NO_RESPONSE
                : NULL;
 }
@@ -135,8 +136,8 @@ static bool is_subject(struct bytes text)
 }
 
 /* The first message is deduplicated by id, because an expected last sequence of 0 cannot be expressed. */
-static struct nats_message copy_of(struct replicator *r, const struct lane *l,
-                                   const struct parcel_letter *message, uint64_t last_seq)
+static struct nats_message wrap_message(struct replicator *r, const struct lane *l,
+                                        const struct parcel_letter *message, uint64_t last_seq)
 {
     struct bytes subject = is_subject(message->subject) ? message->subject : bytes_str("_");
     struct nats_message ret = {
@@ -149,15 +150,15 @@ static struct nats_message copy_of(struct replicator *r, const struct lane *l,
     else
         buf_str(&headers, "Nats-Msg-Id: first\r\n");
     if (is_subject(message->time))
-        buf_printf(&headers, TIME ": " BYTES_FMT "\r\n", BYTES_ARG(message->time));
-    buf_printf(&headers, SEQUENCE ": %llu\r\n", (unsigned long long)message->seq);
+        buf_printf(&headers, HEADER_TIME ": " BYTES_FMT "\r\n", BYTES_ARG(message->time));
+    buf_printf(&headers, HEADER_SEQUENCE ": %llu\r\n", (unsigned long long)message->seq);
     size_t added = headers.len;
 
     bus_headers_copy(&headers, message->headers);
     ret.headers = buf_bytes(&headers);
     if (message->left_out || !replicator_fits(r, ret, /* limit= */ 0)) {
         headers.len = added;
-        buf_printf(&headers, LEFT_OUT ": %llu\r\n",
+        buf_printf(&headers, HEADER_LEFT_OUT ": %llu\r\n",
                    (unsigned long long)message->left_out + message->payload.len);
         ret.payload = (struct bytes){0};
     }
@@ -172,27 +173,27 @@ static const char *append_batch(struct replicator *r, struct lane *l,
     struct nats_message messages[REPLICATOR_BATCH_MAX];
     enum publish_outcome outcomes[REPLICATOR_BATCH_MAX];
     uint64_t seqs[REPLICATOR_BATCH_MAX];
-    struct copying *x = &l->copying;
+    struct copying *cp = &l->copying;
     uint32_t n = 0;
 
-    if (batch->seq > x->seq) /* There is a gap. The receipt reports the position. */
+    if (batch->seq > cp->seq) /* There is a gap. The receipt reports the position. */
         return NULL;
     for (uint32_t i = 0; i < batch->letters_n; i++) {
-        if (batch->letters[i].seq <= (n ? seqs[n - 1] : x->seq))
+        if (batch->letters[i].seq <= (n ? seqs[n - 1] : cp->seq))
             continue;
         seqs[n] = batch->letters[i].seq;
-        messages[n] = copy_of(r, l, &batch->letters[i], x->last_seq + n);
+        messages[n] = wrap_message(r, l, &batch->letters[i], cp->last_seq + n);
         n++;
     }
     const char *why = n ? replicator_store(r, messages, n, outcomes) : NULL;
 
     for (uint32_t i = 0; i < n && outcomes[i] == PUBLISH_STORED; i++) {
-        x->seq = seqs[i];
-        x->last_seq++;
+        cp->seq = seqs[i];
+        cp->last_seq++;
         if (l->kind == PARCEL_LANE_STANDBY)
-            add_seq_pair(x, x->seq, x->last_seq);
+            add_seq_pair(cp, cp->seq, cp->last_seq);
     }
-    x->loaded = !why;
+    cp->loaded = !why;
     return why;
 }
 
@@ -200,21 +201,21 @@ static const char *append_batch(struct replicator *r, struct lane *l,
  * and last. */
 static void remove_gone(struct replicator *r, struct lane *l, const struct bridge_parcel *batch)
 {
-    struct copying *x = &l->copying;
-    uint64_t *seqs = arena_array(&r->mem, x->pairs_n, sizeof(*seqs));
+    struct copying *cp = &l->copying;
+    uint64_t *seqs = arena_array(&r->mem, cp->pairs_n, sizeof(*seqs));
     size_t n = 0, left = 0;
     uint32_t run = 0;
 
-    for (size_t i = 0; i < x->pairs_n; i++) {
-        while (run + 1 < batch->gone_n && batch->gone[run + 1] < x->pairs[i].source)
+    for (size_t i = 0; i < cp->pairs_n; i++) {
+        while (run + 1 < batch->gone_n && batch->gone[run + 1] < cp->pairs[i].source)
             run += 2;
-        if (run + 1 < batch->gone_n && batch->gone[run] <= x->pairs[i].source)
-            seqs[n++] = x->pairs[i].local;
+        if (run + 1 < batch->gone_n && batch->gone[run] <= cp->pairs[i].source)
+            seqs[n++] = cp->pairs[i].local;
         else
-            x->pairs[left++] = x->pairs[i];
+            cp->pairs[left++] = cp->pairs[i];
     }
-    x->pairs_n = left;
-    x->loaded = replicator_remove(r, l->stream, seqs, n) && x->loaded;
+    cp->pairs_n = left;
+    cp->loaded = replicator_remove_messages(r, l->stream, seqs, n) && cp->loaded;
 }
 
 void replicator_on_copy_batch(struct replicator *r, struct lane *l,
@@ -230,10 +231,11 @@ void replicator_on_copy_batch(struct replicator *r, struct lane *l,
     if (batch->gone_n)
         remove_gone(r, l, batch);
     replicator_set_error(r, l, why);
-    replicator_post(r, l,
-                    (struct bridge_parcel){.number = batch->number,
-                                           .origin = batch->origin,
-                                           .seq = l->copying.seq,
-                                           .why = wire_text_make(&r->mem, bytes_str(why ? why : ""),
-                                                                 BRIDGE_PARCEL_WHY_MAX)});
+    replicator_post(
+        r, l,
+        (struct bridge_parcel){
+            .number = batch->number,
+            .origin = batch->origin,
+            .seq = l->copying.seq,
+            .why = wire_text_sanitize(&r->mem, bytes_str(why ? why : ""), BRIDGE_PARCEL_WHY_MAX)});
 }

@@ -21,11 +21,11 @@
 /* The sending end of a lane. */
 struct sending {
     bool awaits_receipt;
-    bool has_data; /* The last batch contained messages. */
-    bool known;    /* `seq` is the position that the other end has reported */
-    bool drained;  /* The last query reported that the queue is closed and empty. */
+    bool has_data;  /* The last batch contained messages. */
+    bool seq_known; /* `seq` is the position that the other end has reported */
+    bool drained;   /* The last query reported that the queue is closed and empty. */
     uint64_t seq;
-    uint64_t oldest;        /* Receipts for batches before this number are stale. */
+    uint64_t oldest_batch;  /* Receipts for batches before this number are stale. */
     uint64_t reported_gone; /* the number of removed messages at the last query */
     uint64_t sent[REPLICATOR_BATCH_MAX];
     uint32_t sent_n, window;
@@ -60,12 +60,12 @@ struct lane {
     bool home;     /* this cluster is the home of the stream or queue */
     bool planned;  /* In the daemon's plan. Other lanes result from another cluster's offer. */
     bool finished; /* The lane is to be freed. */
-    bool marked;   /* of a realm's queue: a note records that it belongs to the realm */
+    bool in_realm; /* of a realm's queue: a note records that it belongs to the realm */
     char bridge[LANE_NAME_SIZE], name[LANE_NAME_SIZE], realm[LANE_NAME_SIZE];
     char stream[LANE_NAME_SIZE]; /* The local stream. */
     char origin[LANE_NAME_SIZE]; /* Identifies the source stream, which all positions refer to. */
     struct ulid cluster;         /* the remote one; zero: the bridge was removed */
-    bool up;
+    bool bridge_up;
     kith_time due_us, received_us;
     kith_time
         backoff_until_us; /* after a timeout it is skipped until then, so that other lanes can proceed */
@@ -95,14 +95,14 @@ struct replicator {
     struct replicator_io io;
     struct arena mem; /* Reset after each step. */
     struct lane *lanes;
-    uint64_t number; /* Number of the last batch sent. */
+    uint64_t last_batch; /* Number of the last batch sent. */
     struct stream_list streams;
     struct arena plan_mem;
     struct parcel_plan plan; /* in plan_mem */
-    kith_time plan_us;       /* When to request the next plan. */
+    kith_time next_plan_us;  /* When to request the next plan. */
     unsigned unanswered;     /* Consecutive plan requests without a response. */
     struct cleanup cleanup;
-    kith_time busy_us; /* when there last was work */
+    kith_time last_busy_us; /* when there last was work */
 };
 
 static inline kith_time replicator_now(const struct replicator *r)
@@ -118,8 +118,8 @@ static inline uint64_t replicator_timeouts(const struct replicator *r)
 /* ---- lanes: replicator.c ---- */
 
 /* Finds a lane, or with `make` creates it. NULL: there is none. */
-struct lane *replicator_lane(struct replicator *r, enum parcel_lane kind, bool home,
-                             struct bytes bridge, struct bytes name, bool make);
+struct lane *replicator_find_lane(struct replicator *r, enum parcel_lane kind, bool home,
+                                  struct bytes bridge, struct bytes name, bool make);
 /* Sets one of the names of a lane. */
 void lane_set_name(char ret[LANE_NAME_SIZE], struct bytes name);
 /* Sends to the other end, and fills in lane, name and home. */
@@ -134,7 +134,8 @@ void replicator_set_error(struct replicator *r, struct lane *l, const char *why)
 /* Reads the messages after `seq`, skipping none: at most `max`, and about one batch in size. More may remain. */
 uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq, uint32_t max,
                          struct parcel_letter *ret);
-bool replicator_remove(struct replicator *r, const char *stream, const uint64_t *seqs, size_t n);
+bool replicator_remove_messages(struct replicator *r, const char *stream, const uint64_t *seqs,
+                                size_t n);
 /* Publishes up to REPLICATOR_BATCH_MAX. Returns why the first failure occurred; NULL: all are stored. */
 const char *replicator_store(struct replicator *r, const struct nats_message *m, size_t n,
                              enum publish_outcome *ret);
@@ -148,15 +149,15 @@ bool replicator_note_write(struct replicator *r, const char *key, struct bytes v
 /* ---- the configuration of streams: replicator_shape.c ---- */
 
 /* 0, LOOKUP_ABSENT or LOOKUP_UNKNOWN. *ret is in r->mem. */
-int replicator_info(struct replicator *r, const char *stream, struct stream_info *ret);
+int replicator_get_info(struct replicator *r, const char *stream, struct stream_info *ret);
 /* Creates the lane's own stream, or updates it to this configuration. `info` is NULL if it does not exist yet. */
 bool replicator_configure(struct replicator *r, struct lane *l, const struct stream_info *info,
                           const struct parcel_shape *shape, const char *origin);
 /* Creates a realm's queue and its consumers, where missing. */
 bool replicator_make_queue(struct replicator *r, struct lane *l, const struct parcel_shape *shape);
 /* A closed queue refuses publishers. */
-bool replicator_close(struct replicator *r, struct lane *l, const char *stream, bool closed);
-bool replicator_delete(struct replicator *r, struct lane *l, const char *stream);
+bool replicator_set_closed(struct replicator *r, struct lane *l, const char *stream, bool closed);
+bool replicator_delete_stream(struct replicator *r, struct lane *l, const char *stream);
 
 /* ---- the sending end: replicator_send.c ---- */
 
@@ -173,7 +174,7 @@ bool replicator_unwrap(struct parcel_letter *message, const char *stream);
 
 /* ---- the end that fills a queue: replicator_queue.c ---- */
 
-void replicator_offer(struct replicator *r, struct lane *l); /* Call when the lane is due. */
+void replicator_send_offer(struct replicator *r, struct lane *l); /* Call when the lane is due. */
 void replicator_on_offer(struct replicator *r, struct lane *l, const struct parcel_shape *shape);
 void replicator_on_queue_batch(struct replicator *r, struct lane *l,
                                const struct bridge_parcel *batch);
@@ -193,15 +194,15 @@ void replicator_take_over(struct replicator *r, struct lane *l);
 void replicator_on_handover(struct replicator *r, struct lane *l,
                             const struct bridge_parcel *batch);
 /* Whether the queue belonged to the realm while this cluster was active. Another queue of its name is not touched. */
-bool replicator_is_marked(struct replicator *r, struct lane *l);
-bool replicator_mark(struct replicator *r, const char *queue, bool on);
+bool replicator_is_in_realm(struct replicator *r, struct lane *l);
+bool replicator_set_in_realm(struct replicator *r, const char *queue, bool on);
 /* Moves some messages of the copy into the queue. True: the copy no longer exists. */
 bool replicator_promote(struct replicator *r, struct lane *l);
 
 /* ---- cleanup: replicator_tidy.c ---- */
 
 /* Ends a lane after the home cluster withdrew the export, or the bridge was removed. */
-bool replicator_end(struct replicator *r, struct lane *l);
+bool replicator_end_lane(struct replicator *r, struct lane *l);
 /* Finds the lanes of the streams that a replicator has created, and ends those that r->plan does not allow. Returns
  * whether nothing is left to do. */
 bool replicator_clean_up(struct replicator *r);

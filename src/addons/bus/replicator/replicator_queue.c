@@ -11,7 +11,7 @@
 /* ---- tracking received messages ---- */
 
 /* Servers omit trailing zeros from timestamps. Padded, they compare as strings. */
-static struct stamp stamp_of(struct bytes time)
+static struct stamp pad_timestamp(struct bytes time)
 {
     struct stamp ret = {"0000-00-00T00:00:00.000000000"};
 
@@ -25,97 +25,97 @@ static bool stamp_is_after(struct stamp a, struct stamp b)
     return bytes_compare(bytes_str(a.s), bytes_str(b.s)) > 0;
 }
 
-static uint64_t source_of(const struct lane *l)
+static uint64_t source_hash(const struct lane *l)
 {
     return hash64_pair(bytes_str(l->origin), bytes_str(l->name));
 }
 
 static const char *note_key(struct replicator *r, const struct lane *l)
 {
-    return arena_printf(&r->mem, "got.%s.%016llx", l->bridge, (unsigned long long)source_of(l));
+    return arena_printf(&r->mem, "got.%s.%016llx", l->bridge, (unsigned long long)source_hash(l));
 }
 
 static void write_note(struct replicator *r, struct lane *l)
 {
-    struct delivering *x = &l->delivering;
+    struct delivering *d = &l->delivering;
     struct buf out = {0};
 
-    parcel_note_encode(&out, &(struct parcel_note){.seq = x->seq,
-                                                   .also = x->also,
-                                                   .also_n = x->also_n,
-                                                   .latest = bytes_str(x->latest.s)});
-    x->dirty = x->dirty && !replicator_note_write(r, note_key(r, l), buf_bytes(&out));
+    parcel_note_encode(&out, &(struct parcel_note){.seq = d->seq,
+                                                   .also = d->also,
+                                                   .also_n = d->also_n,
+                                                   .latest = bytes_str(d->latest.s)});
+    d->dirty = d->dirty && !replicator_note_write(r, note_key(r, l), buf_bytes(&out));
     buf_deinit(&out);
 }
 
 static bool read_note(struct replicator *r, struct lane *l, struct bytes origin)
 {
-    struct delivering *x = &l->delivering;
+    struct delivering *d = &l->delivering;
     struct parcel_note note = {0};
     struct wire_error err;
     struct bytes value;
 
-    if (x->loaded && bytes_equal_str(origin, l->origin))
+    if (d->loaded && bytes_equal_str(origin, l->origin))
         return true;
     write_note(r, l);
     lane_set_name(l->origin, origin);
-    *x = (struct delivering){0};
+    *d = (struct delivering){0};
     if (!replicator_note_read(r, note_key(r, l), &value) ||
         (value.len && parcel_note_decode(&note, value, &r->mem, &err)))
         return false;
-    x->loaded = true;
-    x->seq = note.seq;
-    x->latest = stamp_of(note.latest);
-    for (; x->also_n < note.also_n; x->also_n++)
-        x->also[x->also_n] = note.also[x->also_n];
+    d->loaded = true;
+    d->seq = note.seq;
+    d->latest = pad_timestamp(note.latest);
+    for (; d->also_n < note.also_n; d->also_n++)
+        d->also[d->also_n] = note.also[d->also_n];
     return true;
 }
 
-static bool has_received(const struct delivering *x, uint64_t seq)
+static bool has_received(const struct delivering *d, uint64_t seq)
 {
     uint32_t i = 0;
 
-    while (i < x->also_n && x->also[i] != seq)
+    while (i < d->also_n && d->also[i] != seq)
         i++;
-    return seq <= x->seq || i < x->also_n;
+    return seq <= d->seq || i < d->also_n;
 }
 
 /* A server that lost the tail of its store reuses sequence numbers. Such a message is recognized by a timestamp
  * newer than all received so far. */
-static void forget_reused(struct delivering *x, const struct parcel_letter *incoming, uint32_t n)
+static void forget_reused(struct delivering *d, const struct parcel_letter *incoming, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
-        if (has_received(x, incoming[i].seq) &&
-            stamp_is_after(stamp_of(incoming[i].time), x->latest)) {
-            x->seq = incoming[i].seq - 1 < x->seq ? incoming[i].seq - 1 : x->seq;
-            x->also_n = 0;
+        if (has_received(d, incoming[i].seq) &&
+            stamp_is_after(pad_timestamp(incoming[i].time), d->latest)) {
+            d->seq = incoming[i].seq - 1 < d->seq ? incoming[i].seq - 1 : d->seq;
+            d->also_n = 0;
             return;
         }
     }
 }
 
-static void mark_received(struct delivering *x, const struct parcel_letter *message)
+static void mark_received(struct delivering *d, const struct parcel_letter *message)
 {
-    struct stamp time = stamp_of(message->time);
+    struct stamp time = pad_timestamp(message->time);
 
-    x->also[x->also_n++] = message->seq;
-    if (stamp_is_after(time, x->latest))
-        x->latest = time;
-    x->dirty = true;
+    d->also[d->also_n++] = message->seq;
+    if (stamp_is_after(time, d->latest))
+        d->latest = time;
+    d->dirty = true;
 }
 
 /* A batch holds the sender's oldest messages, so everything before its first missing message has arrived. */
-static void advance_position(struct delivering *x, const struct parcel_letter *incoming, uint32_t n)
+static void advance_position(struct delivering *d, const struct parcel_letter *incoming, uint32_t n)
 {
     uint32_t left = 0;
 
-    for (uint32_t i = 0; i < n && has_received(x, incoming[i].seq); i++)
-        x->seq = incoming[i].seq > x->seq ? incoming[i].seq : x->seq;
-    for (uint32_t i = 0; i < x->also_n; i++) {
-        if (x->also[i] > x->seq)
-            x->also[left++] = x->also[i];
+    for (uint32_t i = 0; i < n && has_received(d, incoming[i].seq); i++)
+        d->seq = incoming[i].seq > d->seq ? incoming[i].seq : d->seq;
+    for (uint32_t i = 0; i < d->also_n; i++) {
+        if (d->also[i] > d->seq)
+            d->also[left++] = d->also[i];
     }
-    x->also_n = left;
+    d->also_n = left;
 }
 
 /* ---- routing a message ---- */
@@ -126,7 +126,7 @@ static bool accepts_subject(const struct parcel_shape *queue, struct bytes subje
 
     while (i < queue->subjects_n && !subject_matches(queue->subjects[i], subject))
         i++;
-    return i < queue->subjects_n && subject_ok(subject);
+    return i < queue->subjects_n && subject_is_valid(subject);
 }
 
 /* Returns the local subject, or an empty string if the queue does not accept it. In a queue lane, `subject` is the
@@ -148,14 +148,14 @@ static struct bytes local_subject(struct replicator *r, const struct lane *l,
 
 /* A message that the queue will never accept, because its configuration changed, becomes a dead letter so that it
  * does not block later ones. */
-static struct nats_message message_of(struct replicator *r, const struct lane *l,
-                                      const struct parcel_shape *queue,
-                                      const struct parcel_letter *message)
+static struct nats_message build_message(struct replicator *r, const struct lane *l,
+                                         const struct parcel_shape *queue,
+                                         const struct parcel_letter *message)
 {
     struct buf headers = {0};
 
     buf_printf(&headers, "Nats-Msg-Id: %s/%016llx/%llu\r\n", l->bridge,
-               (unsigned long long)(source_of(l) ^ hash64(message->time)),
+               (unsigned long long)(source_hash(l) ^ hash64(message->time)),
                (unsigned long long)message->seq);
     size_t id = headers.len;
 
@@ -184,7 +184,7 @@ static struct nats_message message_of(struct replicator *r, const struct lane *l
 /* ---- storing ---- */
 
 /* Messages with an unknown outcome are published again now, while the servers remember their ids. */
-static const char *store_with_retries(struct replicator *r, struct delivering *x,
+static const char *store_with_retries(struct replicator *r, struct delivering *d,
                                       struct nats_message *messages,
                                       const struct parcel_letter **sources, size_t n)
 {
@@ -198,7 +198,7 @@ static const char *store_with_retries(struct replicator *r, struct delivering *x
 
         for (size_t i = 0; i < n; i++) {
             if (outcomes[i] == PUBLISH_STORED) {
-                mark_received(x, sources[i]);
+                mark_received(d, sources[i]);
             } else if (outcomes[i] == PUBLISH_REFUSED) {
                 refused = why;
             } else {
@@ -217,35 +217,35 @@ const char *replicator_deliver(struct replicator *r, struct lane *l, struct byte
 {
     struct nats_message messages[REPLICATOR_BATCH_MAX];
     const struct parcel_letter *sources[REPLICATOR_BATCH_MAX];
-    struct delivering *x = &l->delivering;
+    struct delivering *d = &l->delivering;
     struct stream_info info;
     const char *why = NULL;
     size_t count = 0;
 
     if (!read_note(r, l, origin))
         return BUS_NO_RESPONSE;
-    forget_reused(x, incoming, n);
-    if (replicator_info(r, l->name, &info) || info.parked)
+    forget_reused(d, incoming, n);
+    if (replicator_get_info(r, l->name, &info) || info.parked)
         return BUS_NO_RESPONSE;
     if (!info.queue || info.closed)
         return info.queue ? "the queue is closed there" : "it is a stream there, not a queue";
     for (uint32_t i = 0; i < n && !why; i++) {
-        if (has_received(x, incoming[i].seq))
+        if (has_received(d, incoming[i].seq))
             continue;
-        messages[count] = message_of(r, l, &info.shape, &incoming[i]);
+        messages[count] = build_message(r, l, &info.shape, &incoming[i]);
         if ((info.shape.messages_max > 0 &&
              info.messages + count >= (uint64_t)info.shape.messages_max) ||
-            (count && x->also_n + count >= PARCEL_NOTE_ALSO_MAX_ITEMS - 1) ||
-            x->also_n == PARCEL_NOTE_ALSO_MAX_ITEMS)
+            (count && d->also_n + count >= PARCEL_NOTE_ALSO_MAX_ITEMS - 1) ||
+            d->also_n == PARCEL_NOTE_ALSO_MAX_ITEMS)
             why = "the queue is full";
         else if (!replicator_fits(r, messages[count], /* limit= */ 0))
             why = "a message exceeds the size limit of the remote message bus";
         else
             sources[count++] = &incoming[i];
     }
-    const char *refused = store_with_retries(r, x, messages, sources, count);
+    const char *refused = store_with_retries(r, d, messages, sources, count);
 
-    advance_position(x, incoming, n);
+    advance_position(d, incoming, n);
     write_note(r, l);
     return refused ? refused : why;
 }
@@ -255,24 +255,25 @@ void replicator_on_queue_batch(struct replicator *r, struct lane *l,
 {
     const char *why = replicator_deliver(r, l, batch->origin, batch->letters, batch->letters_n);
 
-    replicator_post(r, l,
-                    (struct bridge_parcel){.number = batch->number,
-                                           .origin = batch->origin,
-                                           .seq = l->delivering.seq,
-                                           .why = wire_text_make(&r->mem, bytes_str(why ? why : ""),
-                                                                 BRIDGE_PARCEL_WHY_MAX)});
+    replicator_post(
+        r, l,
+        (struct bridge_parcel){
+            .number = batch->number,
+            .origin = batch->origin,
+            .seq = l->delivering.seq,
+            .why = wire_text_sanitize(&r->mem, bytes_str(why ? why : ""), BRIDGE_PARCEL_WHY_MAX)});
 }
 
 /* ---- offers ---- */
 
-void replicator_offer(struct replicator *r, struct lane *l)
+void replicator_send_offer(struct replicator *r, struct lane *l)
 {
     struct stream_info info;
 
     /* The first offers only start the other cluster's service, and are lost. */
     l->due_us = replicator_now(r) +
                 (replicator_now(r) < l->received_us + 2 * HEARTBEAT_US ? HEARTBEAT_US : RETRY_US);
-    if (replicator_info(r, l->name, &info) == 0 && info.queue && !info.parked &&
+    if (replicator_get_info(r, l->name, &info) == 0 && info.queue && !info.parked &&
         info.shape.subjects_n)
         replicator_post(r, l, (struct bridge_parcel){.shape = &info.shape});
 }
@@ -281,7 +282,7 @@ void replicator_on_offer(struct replicator *r, struct lane *l, const struct parc
 {
     struct ulid fresh = r->io.fresh_id(r->io.context);
     struct stream_info info;
-    int status = replicator_info(r, l->stream, &info);
+    int status = replicator_get_info(r, l->stream, &info);
 
     if (status == LOOKUP_ABSENT)
         (void)replicator_configure(r, l, /* info= */ NULL, shape, ulid_text(&fresh).s);

@@ -14,7 +14,7 @@ const char *replicator_standby_name(struct replicator *r, const struct lane *l)
 
 /* ---- notes ---- */
 
-static const char *key_of(struct replicator *r, const char *what, const char *queue)
+static const char *make_note_key(struct replicator *r, const char *what, const char *queue)
 {
     return arena_printf(&r->mem, "%s.%016llx", what, (unsigned long long)hash64(bytes_str(queue)));
 }
@@ -33,29 +33,29 @@ bool replicator_save_config(struct replicator *r, const struct lane *l,
     struct buf out = {0};
 
     parcel_shape_encode(&out, shape);
-    bool done = set_note(r, key_of(r, "shape", l->name), buf_bytes(&out));
+    bool done = set_note(r, make_note_key(r, "shape", l->name), buf_bytes(&out));
 
     buf_deinit(&out);
     return done;
 }
 
-bool replicator_mark(struct replicator *r, const char *queue, bool on)
+bool replicator_set_in_realm(struct replicator *r, const char *queue, bool on)
 {
-    return set_note(r, key_of(r, "realm", queue), bytes_str(on ? "yes" : ""));
+    return set_note(r, make_note_key(r, "realm", queue), bytes_str(on ? "yes" : ""));
 }
 
-bool replicator_is_marked(struct replicator *r, struct lane *l)
+bool replicator_is_in_realm(struct replicator *r, struct lane *l)
 {
     struct bytes mark;
 
-    if (l->marked || !replicator_note_read(r, key_of(r, "realm", l->name), &mark))
-        return l->marked;
-    l->marked = mark.len > 0;
+    if (l->in_realm || !replicator_note_read(r, make_note_key(r, "realm", l->name), &mark))
+        return l->in_realm;
+    l->in_realm = mark.len > 0;
     replicator_set_error(
         r, l,
-        l->marked ? NULL
-                  : "this cluster has its own queue of this name, which a takeover would fill");
-    return l->marked;
+        l->in_realm ? NULL
+                    : "this cluster has its own queue of this name, which a takeover would fill");
+    return l->in_realm;
 }
 
 /* ---- taking over ---- */
@@ -67,7 +67,7 @@ static bool make_queue(struct replicator *r, struct lane *l)
     struct wire_error err;
     struct bytes value;
 
-    return replicator_note_read(r, key_of(r, "shape", l->name), &value) &&
+    return replicator_note_read(r, make_note_key(r, "shape", l->name), &value) &&
            !parcel_shape_decode(&shape, value, &r->mem, &err) &&
            replicator_make_queue(r, l, &shape);
 }
@@ -78,12 +78,12 @@ bool replicator_promote(struct replicator *r, struct lane *l)
     uint64_t seqs[REPLICATOR_BATCH_MAX];
     const char *copy = replicator_standby_name(r, l);
     struct stream_info info;
-    int status = replicator_info(r, copy, &info);
+    int status = replicator_get_info(r, copy, &info);
 
     if (status || info.parked || !make_queue(r, l))
         return status == LOOKUP_ABSENT;
     if (!info.messages)
-        return replicator_delete(r, l, copy);
+        return replicator_delete_stream(r, l, copy);
     uint32_t found = replicator_read(r, copy, /* seq= */ 0, REPLICATOR_BATCH_MAX, messages), n = 0,
              done = 0;
 
@@ -93,14 +93,14 @@ bool replicator_promote(struct replicator *r, struct lane *l)
         if (replicator_unwrap(&messages[n], copy))
             n++;
         else
-            (void)replicator_remove(r, copy, &seqs[n], 1);
+            (void)replicator_remove_messages(r, copy, &seqs[n], 1);
     }
     const char *why = replicator_deliver(r, l, bytes_str(info.origin), messages, n);
 
     while (done < n && messages[done].seq <= l->delivering.seq)
         done++;
     replicator_set_error(r, l, why);
-    if (replicator_remove(r, copy, seqs, done) && done && !why)
+    if (replicator_remove_messages(r, copy, seqs, done) && done && !why)
         l->due_us = 0;
     return false;
 }
@@ -108,15 +108,16 @@ bool replicator_promote(struct replicator *r, struct lane *l)
 void replicator_take_over(struct replicator *r, struct lane *l)
 {
     struct stream_info info, copy;
-    int copied = replicator_info(r, replicator_standby_name(r, l), &copy);
+    int copy_status = replicator_get_info(r, replicator_standby_name(r, l), &copy);
 
-    l->due_us = replicator_now(r) + (copied ? RETRY_US : POLL_US);
-    if (copied == LOOKUP_UNKNOWN || (copied == 0 && !make_queue(r, l)) ||
-        replicator_info(r, l->name, &info) || !info.queue ||
-        (info.closed && !replicator_close(r, l, l->name, /* closed= */ false)))
+    l->due_us = replicator_now(r) + (copy_status ? RETRY_US : POLL_US);
+    if (copy_status == LOOKUP_UNKNOWN || (copy_status == 0 && !make_queue(r, l)) ||
+        replicator_get_info(r, l->name, &info) || !info.queue ||
+        (info.closed && !replicator_set_closed(r, l, l->name, /* closed= */ false)))
         return;
-    l->marked = l->marked || replicator_mark(r, l->name, /* on= */ true);
-    if (copied == 0 && (!l->up || replicator_now(r) >= l->received_us + HANDOVER_TIMEOUT_US))
+    l->in_realm = l->in_realm || replicator_set_in_realm(r, l->name, /* on= */ true);
+    if (copy_status == 0 &&
+        (!l->bridge_up || replicator_now(r) >= l->received_us + HANDOVER_TIMEOUT_US))
         (void)replicator_promote(r, l);
 }
 
@@ -127,8 +128,8 @@ void replicator_on_handover(struct replicator *r, struct lane *l, const struct b
 
     if (batch->shape && !replicator_make_queue(r, l, batch->shape))
         return;
-    int status = batch->drained ? replicator_info(r, copy, &info) : LOOKUP_ABSENT;
+    int status = batch->drained ? replicator_get_info(r, copy, &info) : LOOKUP_ABSENT;
 
-    if (status == LOOKUP_ABSENT || (status == 0 && replicator_delete(r, l, copy)))
+    if (status == LOOKUP_ABSENT || (status == 0 && replicator_delete_stream(r, l, copy)))
         replicator_on_queue_batch(r, l, batch);
 }

@@ -2,32 +2,33 @@
 #include "addons/bus/replicator/replicator_internal.h"
 
 /* The interval between polls for new messages grows while there are none. */
-#define POLL_MIN     (20 * KITH_MS)
-#define POLL_MAX     (400 * KITH_MS)
-#define GONE_US      (200 * KITH_MS) /* Minimum interval between reports of completed messages. */
-#define FULL_US      (500 * KITH_MS) /* Delay after the receiver could not store a whole batch. */
-#define INFLIGHT_MAX 4u              /* Batches with messages in flight, over all lanes. */
-#define HOLES_MAX    200000u /* Beyond this many deleted messages in a queue, they are not listed. */
+#define POLL_MIN (20 * KITH_MS)
+#define POLL_MAX (400 * KITH_MS)
+#define REMOVAL_REPORT_US                                                                          \
+    (200 * KITH_MS)                   /* Minimum interval between reports of completed messages. */
+#define FULL_RETRY_US (500 * KITH_MS) /* Delay after the receiver could not store a whole batch. */
+#define INFLIGHT_MAX  4u              /* Batches with messages in flight, over all lanes. */
+#define HOLES_MAX     200000u /* Beyond this many deleted messages in a queue, they are not listed. */
 
 /* Whether the source removes the messages that the other end has stored. */
-static bool is_moved(const struct lane *l)
+static bool removes_after_send(const struct lane *l)
 {
     return l->kind == PARCEL_LANE_QUEUE || l->kind == PARCEL_LANE_HANDOVER;
 }
 
-static uint64_t gone_count(const struct stream_info *info)
+static uint64_t count_removed(const struct stream_info *info)
 {
     return info->last_seq - info->messages;
 }
 
 static void send_numbered(struct replicator *r, struct lane *l, struct bridge_parcel batch)
 {
-    batch.number = ++r->number;
+    batch.number = ++r->last_batch;
     batch.origin = bytes_str(l->origin);
     l->sending.awaits_receipt = true;
     l->sending.has_data = batch.letters_n > 0;
     if (batch.letters_n)
-        l->sending.oldest = batch.number;
+        l->sending.oldest_batch = batch.number;
     l->due_us = replicator_now(r) + RETRY_US;
     replicator_post(r, l, batch);
 }
@@ -36,11 +37,12 @@ static void send_numbered(struct replicator *r, struct lane *l, struct bridge_pa
 
 /* Lists the removed ranges: everything before the first message, and the holes after it. Ranges beyond the limit
  * stay in the copy for now. */
-static void list_gone(struct replicator *r, const struct lane *l, const struct stream_info *info,
-                      struct bridge_parcel *ret)
+static void list_removed_ranges(struct replicator *r, const struct lane *l,
+                                const struct stream_info *info, struct bridge_parcel *ret)
 {
     uint64_t *runs = arena_array(&r->mem, BRIDGE_PARCEL_GONE_MAX_ITEMS, sizeof(*runs));
-    uint64_t before = info->first_seq ? info->first_seq - 1 : 0, holes = gone_count(info) - before;
+    uint64_t before = info->first_seq ? info->first_seq - 1 : 0,
+             holes = count_removed(info) - before;
     const uint64_t *deleted = NULL;
     size_t deleted_n = holes && holes <= HOLES_MAX
                            ? r->io.list_deleted(r->io.context, l->stream, &deleted, &r->mem)
@@ -70,11 +72,11 @@ static void query_position(struct replicator *r, struct lane *l, struct stream_i
     if (l->realm[0] && !r->io.list_workers(r->io.context, l->stream, &info->shape, &r->mem))
         return;
     if (l->kind == PARCEL_LANE_STANDBY)
-        list_gone(r, l, info, &batch);
-    l->sending.reported_gone = gone_count(info);
+        list_removed_ranges(r, l, info, &batch);
+    l->sending.reported_gone = count_removed(info);
     l->sending.queried_us = replicator_now(r);
     if (drained && !l->sending.drained) {
-        l->sending.oldest = r->number + 1;
+        l->sending.oldest_batch = r->last_batch + 1;
         l->sending.sent_n = 0;
     }
     l->sending.drained = drained;
@@ -96,19 +98,19 @@ static bool is_at_inflight_limit(const struct replicator *r)
 static bool send_messages(struct replicator *r, struct lane *l, const struct stream_info *info)
 {
     struct parcel_letter *messages = arena_array(&r->mem, REPLICATOR_BATCH_MAX, sizeof(*messages));
-    struct sending *x = &l->sending;
-    uint64_t after = is_moved(l) ? 0 : x->seq;
+    struct sending *s = &l->sending;
+    uint64_t after = removes_after_send(l) ? 0 : s->seq;
     size_t skip = l->kind == PARCEL_LANE_QUEUE ? bytes_str(l->stream).len : 0;
 
     if (!info->messages || after >= info->last_seq)
         return false;
-    uint32_t n = replicator_read(r, l->stream, after, x->window ? x->window : REPLICATOR_BATCH_MAX,
+    uint32_t n = replicator_read(r, l->stream, after, s->window ? s->window : REPLICATOR_BATCH_MAX,
                                  messages);
 
-    for (x->sent_n = 0; x->sent_n < n; x->sent_n++) {
-        struct parcel_letter *message = &messages[x->sent_n];
+    for (s->sent_n = 0; s->sent_n < n; s->sent_n++) {
+        struct parcel_letter *message = &messages[s->sent_n];
 
-        if (message->left_out && is_moved(l)) {
+        if (message->left_out && removes_after_send(l)) {
             replicator_set_error(
                 r, l,
                 "a message of more than 1 MiB cannot be replicated, and blocks later messages");
@@ -117,13 +119,13 @@ static bool send_messages(struct replicator *r, struct lane *l, const struct str
         /* The rest of the subject is the same in the home cluster. */
         if (bytes_starts(message->subject, bytes_str(l->stream)))
             message->subject = bytes_of(message->subject.data + skip, message->subject.len - skip);
-        x->sent[x->sent_n] = message->seq;
+        s->sent[s->sent_n] = message->seq;
     }
-    if (x->sent_n)
+    if (s->sent_n)
         send_numbered(
             r, l,
-            (struct bridge_parcel){.seq = after, .letters = messages, .letters_n = x->sent_n});
-    return x->sent_n > 0;
+            (struct bridge_parcel){.seq = after, .letters = messages, .letters_n = s->sent_n});
+    return s->sent_n > 0;
 }
 
 /* ---- scheduling ---- */
@@ -143,8 +145,8 @@ static bool is_source(struct replicator *r, struct lane *l, const struct stream_
             replicator_set_error(r, l, "this is a stream, and a realm supports only queues");
         return info->queue;
     default:
-        return info->queue && replicator_is_marked(r, l) &&
-               (info->closed || replicator_close(r, l, l->stream, /* closed= */ true));
+        return info->queue && replicator_is_in_realm(r, l) &&
+               (info->closed || replicator_set_closed(r, l, l->stream, /* closed= */ true));
     }
 }
 
@@ -159,26 +161,26 @@ static bool is_drained(const struct replicator *r, struct lane *l, const struct 
 static bool is_query_due(const struct replicator *r, const struct lane *l,
                          const struct stream_info *info)
 {
-    const struct sending *x = &l->sending;
+    const struct sending *s = &l->sending;
 
-    return replicator_now(r) >= x->queried_us + HEARTBEAT_US ||
-           (l->kind == PARCEL_LANE_STANDBY && gone_count(info) != x->reported_gone &&
-            replicator_now(r) >= x->queried_us + GONE_US);
+    return replicator_now(r) >= s->queried_us + HEARTBEAT_US ||
+           (l->kind == PARCEL_LANE_STANDBY && count_removed(info) != s->reported_gone &&
+            replicator_now(r) >= s->queried_us + REMOVAL_REPORT_US);
 }
 
 static void send_next(struct replicator *r, struct lane *l, struct stream_info *info, bool drained)
 {
-    struct sending *x = &l->sending;
-    bool must_query = !x->known || x->awaits_receipt || drained;
+    struct sending *s = &l->sending;
+    bool must_query = !s->seq_known || s->awaits_receipt || drained;
 
     /* Batches and queries alternate, so that neither starves the other. */
-    if (!must_query && !(x->has_data && is_query_due(r, l, info))) {
+    if (!must_query && !(s->has_data && is_query_due(r, l, info))) {
         if (is_at_inflight_limit(r) && info->messages) {
             l->due_us = replicator_now(r) + POLL_MIN;
             return;
         }
         if (send_messages(r, l, info)) {
-            x->pause_us = 0;
+            s->pause_us = 0;
             return;
         }
     }
@@ -186,14 +188,14 @@ static void send_next(struct replicator *r, struct lane *l, struct stream_info *
         query_position(r, l, info, drained);
         return;
     }
-    x->pause_us = kith_time_min(x->pause_us + x->pause_us / 2 + POLL_MIN, POLL_MAX);
-    l->due_us = replicator_now(r) + x->pause_us;
+    s->pause_us = kith_time_min(s->pause_us + s->pause_us / 2 + POLL_MIN, POLL_MAX);
+    l->due_us = replicator_now(r) + s->pause_us;
 }
 
 void replicator_send(struct replicator *r, struct lane *l)
 {
     struct stream_info info;
-    int status = replicator_info(r, l->stream, &info);
+    int status = replicator_get_info(r, l->stream, &info);
 
     l->due_us = replicator_now(r) + RETRY_US;
     l->sending.has_data =
@@ -203,44 +205,45 @@ void replicator_send(struct replicator *r, struct lane *l)
         return;
     if (!bytes_equal_str(bytes_str(l->origin), info.origin)) {
         lane_set_name(l->origin, bytes_str(info.origin));
-        l->sending = (struct sending){.oldest = r->number + 1};
+        l->sending = (struct sending){.oldest_batch = r->last_batch + 1};
     }
     bool drained = is_drained(r, l, &info);
 
     if (is_source(r, l, &info))
         send_next(r, l, &info, drained && l->kind == PARCEL_LANE_HANDOVER);
     else if (l->kind == PARCEL_LANE_QUEUE && !l->finished && drained)
-        l->finished = replicator_delete(r, l, l->stream);
+        l->finished = replicator_delete_stream(r, l, l->stream);
 }
 
 void replicator_on_receipt(struct replicator *r, struct lane *l,
                            const struct bridge_parcel *receipt)
 {
-    struct sending *x = &l->sending;
+    struct sending *s = &l->sending;
     uint32_t n = 0;
 
-    if (!x->awaits_receipt || receipt->number < x->oldest || receipt->number > r->number ||
-        !bytes_equal_str(receipt->origin, l->origin))
+    if (!s->awaits_receipt || receipt->number < s->oldest_batch ||
+        receipt->number > r->last_batch || !bytes_equal_str(receipt->origin, l->origin))
         return;
-    if (receipt->number != x->oldest) /* only the receipt of a batch acknowledges its messages */
-        x->sent_n = 0;
-    while (n < x->sent_n && x->sent[n] <= receipt->seq)
+    if (receipt->number !=
+        s->oldest_batch) /* only the receipt of a batch acknowledges its messages */
+        s->sent_n = 0;
+    while (n < s->sent_n && s->sent[n] <= receipt->seq)
         n++;
-    if (is_moved(l))
-        (void)replicator_remove(r, l->stream, x->sent,
-                                n); /* on failure they are sent again, as duplicates */
-    if (x->sent_n) {                /* Shrink the window while the target queue is full. */
-        x->window = n < REPLICATOR_BATCH_MAX / 2 && receipt->why.len ? 2 * n + 1 : 0;
+    if (removes_after_send(l))
+        (void)replicator_remove_messages(r, l->stream, s->sent,
+                                         n); /* on failure they are sent again, as duplicates */
+    if (s->sent_n) {                         /* Shrink the window while the target queue is full. */
+        s->window = n < REPLICATOR_BATCH_MAX / 2 && receipt->why.len ? 2 * n + 1 : 0;
         replicator_set_error(r, l,
                              receipt->why.len ? arena_printf(&r->mem, "%s reports: " BYTES_FMT,
                                                              l->bridge, BYTES_ARG(receipt->why))
                                               : NULL);
     }
-    x->awaits_receipt = false;
-    x->known = true;
-    x->seq = receipt->seq;
-    x->sent_n = 0;
-    l->due_us = replicator_now(r) + (receipt->why.len ? FULL_US : 0);
-    if (x->drained && !receipt->why.len && replicator_delete(r, l, l->stream))
-        l->marked = !replicator_mark(r, l->name, /* on= */ false);
+    s->awaits_receipt = false;
+    s->seq_known = true;
+    s->seq = receipt->seq;
+    s->sent_n = 0;
+    l->due_us = replicator_now(r) + (receipt->why.len ? FULL_RETRY_US : 0);
+    if (s->drained && !receipt->why.len && replicator_delete_stream(r, l, l->stream))
+        l->in_realm = !replicator_set_in_realm(r, l->name, /* on= */ false);
 }

@@ -3,7 +3,7 @@
 #include "addons/bus/replicator/replicator_internal.h"
 #include "lib/base/subject.h"
 
-int replicator_info(struct replicator *r, const char *stream, struct stream_info *ret)
+int replicator_get_info(struct replicator *r, const char *stream, struct stream_info *ret)
 {
     return r->io.get_stream(r->io.context, stream, ret, &r->mem);
 }
@@ -18,7 +18,7 @@ static bool change_stream(struct replicator *r, struct lane *l, struct stream_ch
     return done;
 }
 
-static int64_t limit_of(int64_t value)
+static int64_t normalize_limit(int64_t value)
 {
     return value > 0 ? value : -1;
 }
@@ -71,11 +71,12 @@ static bool is_same_config(const struct parcel_shape *current, const struct parc
            bytes_equal(current->subjects[i], wanted->subjects[i]))
         i++;
     return i == current->subjects_n && i == wanted->subjects_n &&
-           limit_of(current->messages_max) == limit_of(wanted->messages_max) &&
-           limit_of(current->bytes_max) == limit_of(wanted->bytes_max) &&
-           limit_of(current->age_ns) == limit_of(wanted->age_ns) &&
-           limit_of(current->per_subject_max) == limit_of(wanted->per_subject_max) &&
-           limit_of(current->message_bytes_max) == limit_of(wanted->message_bytes_max);
+           normalize_limit(current->messages_max) == normalize_limit(wanted->messages_max) &&
+           normalize_limit(current->bytes_max) == normalize_limit(wanted->bytes_max) &&
+           normalize_limit(current->age_ns) == normalize_limit(wanted->age_ns) &&
+           normalize_limit(current->per_subject_max) == normalize_limit(wanted->per_subject_max) &&
+           normalize_limit(current->message_bytes_max) ==
+               normalize_limit(wanted->message_bytes_max);
 }
 
 bool replicator_configure(struct replicator *r, struct lane *l, const struct stream_info *info,
@@ -112,7 +113,7 @@ bool replicator_make_queue(struct replicator *r, struct lane *l, const struct pa
     struct stream_change create = {
         .kind = STREAM_CREATE, .stream = l->name, .queue = true, .shape = shape};
     struct stream_info info;
-    int status = replicator_info(r, l->name, &info);
+    int status = replicator_get_info(r, l->name, &info);
 
     if (status == LOOKUP_UNKNOWN ||
         (status == 0 && (!info.queue || info.consumers >= shape->workers_n)))
@@ -132,14 +133,14 @@ bool replicator_make_queue(struct replicator *r, struct lane *l, const struct pa
     return true;
 }
 
-bool replicator_close(struct replicator *r, struct lane *l, const char *stream, bool closed)
+bool replicator_set_closed(struct replicator *r, struct lane *l, const char *stream, bool closed)
 {
     return change_stream(
         r, l,
         (struct stream_change){.kind = closed ? STREAM_CLOSE : STREAM_OPEN, .stream = stream});
 }
 
-bool replicator_delete(struct replicator *r, struct lane *l, const char *stream)
+bool replicator_delete_stream(struct replicator *r, struct lane *l, const char *stream)
 {
     return change_stream(r, l, (struct stream_change){.kind = STREAM_DELETE, .stream = stream});
 }

@@ -5,9 +5,9 @@
 #include <string.h>
 
 /* Kept small, because the bridge's heartbeats queue behind a batch. A larger message is sent alone. */
-#define BATCH_BYTES (256u << 10)
-#define NOTES       "KITH-BRIDGE"
-#define NOTE        "_BRIDGE."
+#define BATCH_BYTES  (256u << 10)
+#define NOTES_STREAM "KITH-BRIDGE"
+#define NOTE_PREFIX  "_BRIDGE."
 
 /* ---- reading ---- */
 
@@ -42,15 +42,15 @@ uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq,
                          struct parcel_letter *ret)
 {
     struct parcel_letter found[REPLICATOR_BATCH_MAX];
-    size_t bytes = 0, width = 1;
+    size_t bytes = 0, window = 1;
     uint32_t n = 0;
 
-    while (width) {
+    while (window) {
         uint32_t before = n;
 
-        memset(found, 0, width * sizeof(*found));
-        r->io.get_messages(r->io.context, stream, seq + 1, width, found, &r->mem);
-        for (size_t i = 0; i < width; i++) {
+        memset(found, 0, window * sizeof(*found));
+        r->io.get_messages(r->io.context, stream, seq + 1, window, found, &r->mem);
+        for (size_t i = 0; i < window; i++) {
             struct parcel_letter message = clip_message(&found[i]);
 
             if (!message.seq || (n && bytes + size_of(&message) > BATCH_BYTES))
@@ -63,16 +63,17 @@ uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq,
         }
         size_t capacity = n && bytes < BATCH_BYTES ? (BATCH_BYTES - bytes) / (bytes / n) : 0;
 
-        width = 2 * (size_t)(n - before);
-        width = width < capacity ? width : capacity;
-        width = width < max - n ? width : max - n;
+        window = 2 * (size_t)(n - before);
+        window = window < capacity ? window : capacity;
+        window = window < max - n ? window : max - n;
     }
     return n;
 }
 
 /* ---- removing and storing ---- */
 
-bool replicator_remove(struct replicator *r, const char *stream, const uint64_t *seqs, size_t n)
+bool replicator_remove_messages(struct replicator *r, const char *stream, const uint64_t *seqs,
+                                size_t n)
 {
     for (size_t at = 0; at < n; at += REPLICATOR_BATCH_MAX) {
         size_t count = n - at < REPLICATOR_BATCH_MAX ? n - at : REPLICATOR_BATCH_MAX;
@@ -110,21 +111,22 @@ bool replicator_fits(const struct replicator *r, struct nats_message m, int64_t 
 bool replicator_note_read(struct replicator *r, const char *key, struct bytes *ret)
 {
     struct stream_info notes;
-    int status = replicator_info(r, NOTES, &notes);
+    int status = replicator_get_info(r, NOTES_STREAM, &notes);
 
     *ret = (struct bytes){0};
     if (status == 0)
-        status = r->io.get_last(r->io.context, NOTES, arena_printf(&r->mem, NOTE "%s", key), ret,
-                                &r->mem);
+        status = r->io.get_last(r->io.context, NOTES_STREAM,
+                                arena_printf(&r->mem, NOTE_PREFIX "%s", key), ret, &r->mem);
     return status != LOOKUP_UNKNOWN;
 }
 
 /* A failure shows when the note is stored. */
 static void create_notes(struct replicator *r)
 {
-    struct bytes subjects = bytes_str(NOTE ">");
+    struct bytes subjects = bytes_str(NOTE_PREFIX ">");
     struct parcel_shape shape = {.subjects = &subjects, .subjects_n = 1};
-    struct stream_change change = {.kind = STREAM_CREATE_NOTES, .stream = NOTES, .shape = &shape};
+    struct stream_change change = {
+        .kind = STREAM_CREATE_NOTES, .stream = NOTES_STREAM, .shape = &shape};
     const char *refusal = NULL;
 
     (void)r->io.change_stream(r->io.context, &change, &refusal, &r->mem);
@@ -132,12 +134,12 @@ static void create_notes(struct replicator *r)
 
 bool replicator_note_write(struct replicator *r, const char *key, struct bytes value)
 {
-    struct nats_message m = {.subject = bytes_str(arena_printf(&r->mem, NOTE "%s", key)),
+    struct nats_message m = {.subject = bytes_str(arena_printf(&r->mem, NOTE_PREFIX "%s", key)),
                              .payload = value};
     struct stream_info notes;
     enum publish_outcome outcome;
 
-    if (replicator_info(r, NOTES, &notes) == LOOKUP_ABSENT)
+    if (replicator_get_info(r, NOTES_STREAM, &notes) == LOOKUP_ABSENT)
         create_notes(r);
     return !replicator_store(r, &m, 1, &outcome);
 }

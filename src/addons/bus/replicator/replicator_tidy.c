@@ -7,17 +7,17 @@
 
 /* Copies are deleted. An outbound queue is only closed: its messages were acknowledged to their publishers, so they
  * stay until a user removes them or the queue is exported again. */
-bool replicator_end(struct replicator *r, struct lane *l)
+bool replicator_end_lane(struct replicator *r, struct lane *l)
 {
     struct stream_info info;
-    int status = replicator_info(r, l->stream, &info);
+    int status = replicator_get_info(r, l->stream, &info);
 
     if (status || !info.ours || info.kind != l->kind || info.parked)
         return status != LOOKUP_UNKNOWN;
     if (l->kind == PARCEL_LANE_QUEUE && info.closed)
         return true;
-    if (l->kind == PARCEL_LANE_QUEUE ? !replicator_close(r, l, l->stream, /* closed= */ true)
-                                     : !replicator_delete(r, l, l->stream))
+    if (l->kind == PARCEL_LANE_QUEUE ? !replicator_set_closed(r, l, l->stream, /* closed= */ true)
+                                     : !replicator_delete_stream(r, l, l->stream))
         return false;
     replicator_log(r, "%s is no longer replicated over the bridge: %s", l->stream,
                    l->kind == PARCEL_LANE_QUEUE ? "it is closed, and keeps its pending messages"
@@ -26,8 +26,8 @@ bool replicator_end(struct replicator *r, struct lane *l)
     return true;
 }
 
-static bool is_joined(const struct parcel_plan *plan, struct bytes bridge,
-                      const struct ulid *cluster)
+static bool is_bridge_in_plan(const struct parcel_plan *plan, struct bytes bridge,
+                              const struct ulid *cluster)
 {
     uint32_t i = 0;
 
@@ -36,7 +36,7 @@ static bool is_joined(const struct parcel_plan *plan, struct bytes bridge,
     return i < plan->bridges_n && ulid_equal(&plan->bridges[i].cluster, cluster);
 }
 
-static bool is_of_realm(const struct parcel_plan *plan, struct bytes queue)
+static bool is_realm_queue(const struct parcel_plan *plan, struct bytes queue)
 {
     uint32_t i = 0;
 
@@ -52,8 +52,8 @@ static bool clean_up_queue(struct replicator *r, const char *name, const struct 
     struct lane l = {0};
 
     lane_set_name(l.stream, bytes_str(name));
-    return (!info->closed || replicator_close(r, &l, name, /* closed= */ false)) &&
-           replicator_mark(r, name, /* on= */ false);
+    return (!info->closed || replicator_set_closed(r, &l, name, /* closed= */ false)) &&
+           replicator_set_in_realm(r, name, /* on= */ false);
 }
 
 /* If the whole realm was removed, the copy is promoted, as copies of services and keys are. If only this queue left
@@ -67,7 +67,7 @@ static bool clean_up_standby(struct replicator *r, const struct parcel_plan *pla
     lane_set_name(l.name, name);
     lane_set_name(l.stream, bytes_str(replicator_standby_name(r, &l)));
     if (patterns_match(plan->realms, plan->realms_n, bytes_str(info->realm)))
-        return replicator_delete(r, &l, l.stream);
+        return replicator_delete_stream(r, &l, l.stream);
     return replicator_promote(r, &l);
 }
 
@@ -89,12 +89,12 @@ static bool clean_up_owned(struct replicator *r, const struct parcel_plan *plan,
     if (name.len > BRIDGE_PARCEL_NAME_MAX || bridge.len > CARRY_PARCEL_BRIDGE_MAX)
         return true;
     if (info->kind == PARCEL_LANE_STANDBY)
-        return is_of_realm(plan, name) || clean_up_standby(r, plan, bridge, name, info);
+        return is_realm_queue(plan, name) || clean_up_standby(r, plan, bridge, name, info);
     struct lane *l =
-        replicator_lane(r, info->kind, /* home= */ false, bridge, name, /* make= */ true);
+        replicator_find_lane(r, info->kind, /* home= */ false, bridge, name, /* make= */ true);
 
     l->cluster = info->cluster;
-    return is_joined(plan, bridge, &info->cluster) || replicator_end(r, l);
+    return is_bridge_in_plan(plan, bridge, &info->cluster) || replicator_end_lane(r, l);
 }
 
 static bool clean_up_stream(struct replicator *r, const struct parcel_plan *plan, const char *name)
@@ -103,9 +103,9 @@ static bool clean_up_stream(struct replicator *r, const struct parcel_plan *plan
     struct stream_info info;
 
     if (!is_remote &&
-        (!bus_stream_is_exportable(bytes_str(name)) || is_of_realm(plan, bytes_str(name))))
+        (!bus_stream_is_exportable(bytes_str(name)) || is_realm_queue(plan, bytes_str(name))))
         return true;
-    int status = replicator_info(r, name, &info);
+    int status = replicator_get_info(r, name, &info);
 
     if (status)
         return status == LOOKUP_ABSENT;

@@ -26,9 +26,9 @@ struct call_watch { /* zeroed before the call is sent for the first time */
 
 /* A first heartbeat may be missing because the request went to a dead host, or because a slow worker sends none. So
  * a repeatable call counts as lost after 3 s, then after 6 s, and so on. Any other call never does. */
-void call_watch_sent(struct call_watch *w, bool may_repeat, kith_time now_us);
+void call_watch_on_sent(struct call_watch *w, bool may_repeat, kith_time now_us);
 /* The call is lost after 3 s without another heartbeat. */
-void call_watch_heartbeat(struct call_watch *w, kith_time now_us);
+void call_watch_on_heartbeat(struct call_watch *w, kith_time now_us);
 void call_watch_retry_soon(struct call_watch *w, kith_time now_us); /* Schedules a retry shortly. */
 
 struct call_traits {
@@ -45,18 +45,18 @@ struct async_call { /* A zeroed struct is due to be sent. */
     bool in_flight, has_heartbeat;
 };
 
-void async_call_sent(struct async_call *e, kith_time now_us);
-void async_call_heartbeat(struct async_call *e, bool queued, kith_time now_us);
+void async_call_on_sent(struct async_call *call, kith_time now_us);
+void async_call_on_heartbeat(struct async_call *call, bool queued, kith_time now_us);
 /* The call was not run, because there are no responders or a worker returned it. It is retried shortly. */
-void async_call_no_responders(struct async_call *e, kith_time now_us);
-void async_call_returned(struct async_call *e, kith_time now_us);
+void async_call_on_no_responders(struct async_call *call, kith_time now_us);
+void async_call_on_returned(struct async_call *call, kith_time now_us);
 
 struct call_plan {
     kith_time at_us;     /* When to act, unless a heartbeat or response arrives first. */
     const char *failure; /* Why the call then fails; NULL to send it. */
 };
 /* `response_us` is when the caller last got a response to any call. */
-struct call_plan async_call_plan(const struct async_call *e, struct call_traits traits,
+struct call_plan async_call_plan(const struct async_call *call, struct call_traits traits,
                                  kith_time response_us);
 
 #endif

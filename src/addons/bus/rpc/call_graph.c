@@ -15,7 +15,7 @@ struct links {
 struct call {
     const char *id, *function;
     const json_t *with;
-    size_t number;
+    size_t index;
     struct links needs, needed_by; /* Without duplicates. */
     size_t missing;                /* Number of results that it still needs. */
     enum { PENDING, STARTED, DONE, FAILED, SKIPPED } state;
@@ -36,7 +36,7 @@ TREE_DEFINE(call_tree, call, by_id, compare_ids)
 struct call_graph {
     json_t *request;
     struct call *calls;
-    size_t count, ended;
+    size_t count, finished_n;
     struct call_tree by_id;
     struct call *first, **last; /* The queue of ready calls. */
 };
@@ -124,10 +124,10 @@ static json_t *resolve_pointer(json_t *value, const char *at)
     while (value && *at == '/') {
         buf_reset(&key);
         for (at++; *at && *at != '/'; at++) {
-            bool coded = *at == '~' && (at[1] == '0' || at[1] == '1');
+            bool escaped = *at == '~' && (at[1] == '0' || at[1] == '1');
 
-            buf_byte(&key, coded ? (at[1] == '1' ? '/' : '~') : (uint8_t)*at);
-            at += coded;
+            buf_byte(&key, escaped ? (at[1] == '1' ? '/' : '~') : (uint8_t)*at);
+            at += escaped;
         }
         if (json_is_array(value)) {
             char *end;
@@ -183,7 +183,7 @@ static bool read_call(struct call_graph *g, const json_t *json, struct buf *why)
     *c = (struct call){.id = text_of(json_object_get(json, "id")),
                        .function = text_of(json_object_get(json, "call")),
                        .with = json_object_get(json, "with"),
-                       .number = g->count};
+                       .index = g->count};
     if (!c->id || !c->function) {
         buf_printf(why,
                    "call %zu has no %s: {\"id\": \"tea\", \"call\": \"shop.price\", \"with\": {}}",
@@ -211,7 +211,7 @@ static void enqueue_ready(struct call_graph *g, struct call *c)
 }
 
 /* Returns a dependency that never becomes ready. */
-static const struct call *blocked_by(const struct call *c)
+static const struct call *find_blocker(const struct call *c)
 {
     size_t i = 0;
 
@@ -227,9 +227,9 @@ static void report_cycle(const struct call_graph *g, struct buf *why)
     while (!c->missing)
         c++;
     for (size_t i = 0; i < g->count; i++)
-        c = blocked_by(c); /* After `count` steps, c is on the cycle. */
+        c = find_blocker(c); /* After `count` steps, c is on the cycle. */
     buf_printf(why, "these wait for each other: %s", c->id);
-    for (const struct call *next = blocked_by(c); next != c; next = blocked_by(next))
+    for (const struct call *next = find_blocker(c); next != c; next = find_blocker(next))
         buf_printf(why, " -> %s", next->id);
     buf_printf(why, " -> %s", c->id);
 }
@@ -321,7 +321,7 @@ static void skip_dependents(struct call_graph *g, const struct call *c)
         buf_printf(&why, "%s %s", c->id, c->state == FAILED ? "failed" : "was skipped");
         other->state = SKIPPED;
         other->why = mem_str(buf_cstr(&why));
-        g->ended++;
+        g->finished_n++;
         buf_deinit(&why);
         skip_dependents(g, other);
     }
@@ -339,26 +339,26 @@ bool call_graph_next(struct call_graph *g, struct call_step *ret)
         c->state = STARTED;
         c->arguments = c->with ? substitute_results(g, c->with, &why) : json_object();
         if (why.len)
-            call_graph_failed(g, c->number, buf_cstr(&why));
+            call_graph_on_failure(g, c->index, buf_cstr(&why));
         bool good = !why.len;
 
         buf_deinit(&why);
         for (size_t i = 0; good && i < c->needs.count; i++)
             c->needs.items[i]->consumed = true;
-        *ret = (struct call_step){c->number, c->function, c->arguments};
+        *ret = (struct call_step){c->index, c->function, c->arguments};
         if (good)
             return true;
     }
     return false;
 }
 
-void call_graph_done(struct call_graph *g, size_t number, json_t *result)
+void call_graph_on_result(struct call_graph *g, size_t index, json_t *result)
 {
-    struct call *c = &g->calls[number];
+    struct call *c = &g->calls[index];
 
     c->state = DONE;
     c->result = result;
-    g->ended++;
+    g->finished_n++;
     for (size_t i = 0; i < c->needed_by.count; i++) {
         struct call *other = c->needed_by.items[i];
 
@@ -367,19 +367,19 @@ void call_graph_done(struct call_graph *g, size_t number, json_t *result)
     }
 }
 
-void call_graph_failed(struct call_graph *g, size_t number, const char *why)
+void call_graph_on_failure(struct call_graph *g, size_t index, const char *why)
 {
-    struct call *c = &g->calls[number];
+    struct call *c = &g->calls[index];
 
     c->state = FAILED;
     c->why = mem_str(why);
-    g->ended++;
+    g->finished_n++;
     skip_dependents(g, c);
 }
 
-bool call_graph_ended(const struct call_graph *g)
+bool call_graph_is_finished(const struct call_graph *g)
 {
-    return g->ended == g->count;
+    return g->finished_n == g->count;
 }
 
 json_t *call_graph_response(const struct call_graph *g)

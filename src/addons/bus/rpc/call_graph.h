@@ -28,7 +28,7 @@ struct call_graph *call_graph_new(const json_t *request, struct buf *why);
 void call_graph_free(struct call_graph *g); /* Accepts NULL. */
 
 struct call_step {
-    size_t number; /* Index of the call in the request. */
+    size_t index; /* Index of the call in the request. */
     const char *function;
     const json_t *arguments; /* Valid until the call has ended. */
 };
@@ -36,12 +36,12 @@ struct call_step {
 /* Returns each call once, when its arguments are available. Returns false if no call is ready now. */
 bool call_graph_next(struct call_graph *g, struct call_step *ret);
 
-/* Record the outcome of a call. call_graph_done() takes ownership of `result`. After a failure, the dependent calls
- * are skipped. */
-void call_graph_done(struct call_graph *g, size_t number, json_t *result);
-void call_graph_failed(struct call_graph *g, size_t number, const char *why);
+/* Record the outcome of a call. call_graph_on_result() takes ownership of `result`. After a failure, the dependent
+ * calls are skipped. */
+void call_graph_on_result(struct call_graph *g, size_t index, json_t *result);
+void call_graph_on_failure(struct call_graph *g, size_t index, const char *why);
 
-bool call_graph_ended(const struct call_graph *g); /* nothing is left to do */
+bool call_graph_is_finished(const struct call_graph *g); /* nothing is left to do */
 
 /* Returns {"results": {ID: result}, "failed": {ID: reason}, "skipped": {ID: reason}}. Results that another call
  * consumed are omitted, and so are the last two members if empty. */

@@ -94,7 +94,7 @@ struct known_function *function_book_find(const struct function_book *b, struct 
 
 /* ---- schemas ---- */
 
-static struct json_schema *schema_of(struct bytes text, struct buf *why)
+static struct json_schema *parse_schema(struct bytes text, struct buf *why)
 {
     json_t *json = json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY, NULL);
     struct json_schema *ret = json ? json_schema_new(json, JSON_SCHEMA_2020_12, why) : NULL;
@@ -111,7 +111,7 @@ static bool matches_schema(struct json_schema **schema, struct bytes text, const
     if (!text.len)
         return true;
     if (!*schema)
-        *schema = schema_of(text, why);
+        *schema = parse_schema(text, why);
     json_t *plain = json_exact_approximate(value);
     bool allowed = *schema && json_schema_accepts(*schema, plain, why);
 
@@ -138,8 +138,8 @@ bool function_check_output(struct known_function *f, const json_t *result, struc
 static bool is_superset(struct bytes wide, struct bytes narrow, struct buf *why)
 {
     struct buf detail = {0};
-    struct json_schema *from = schema_of(narrow.len ? narrow : bytes_str("true"), &detail);
-    struct json_schema *to = schema_of(wide.len ? wide : bytes_str("true"), &detail);
+    struct json_schema *from = parse_schema(narrow.len ? narrow : bytes_str("true"), &detail);
+    struct json_schema *to = parse_schema(wide.len ? wide : bytes_str("true"), &detail);
     bool ret = !from || !to || schema_change(from, to, &detail) != SCHEMA_INCOMPATIBLE;
 
     if (!ret)
@@ -169,7 +169,8 @@ bool function_is_compatible(const struct function_spec *old, const struct functi
 /* ---- OpenAPI ---- */
 
 /* Gives a schema with references its own $id, so that they still resolve within it when it is embedded. */
-static json_t *schema_for(const struct known_function *f, struct bytes text, const char *what)
+static json_t *make_embedded_schema(const struct known_function *f, struct bytes text,
+                                    const char *what)
 {
     json_t *ret = text.len ? json_exact_read(text, 0, /* error= */ NULL) : json_true();
 
@@ -197,11 +198,11 @@ static json_t *make_operation(const struct known_function *f)
         "operationId", s->name.data, s->name.len, "summary",
         s->about.len ? (const char *)s->about.data : "", s->about.len, "tags", f->service.data,
         f->service.len, "x-kith-version", s->version.data, s->version.len, "x-kith-effect", effect,
-        "requestBody", "required", 1, "content", make_content(schema_for(f, s->input, "input")),
-        "responses", "200", "description", "its result", "content",
-        make_content(schema_for(f, s->output, "output")), "400", "description",
-        "the arguments do not match the schema", "500", "description", "it failed", "503",
-        "description", "no instance serves it now", "504", "description", "it timed out");
+        "requestBody", "required", 1, "content",
+        make_content(make_embedded_schema(f, s->input, "input")), "responses", "200", "description",
+        "its result", "content", make_content(make_embedded_schema(f, s->output, "output")), "400",
+        "description", "the arguments do not match the schema", "500", "description", "it failed",
+        "503", "description", "no instance serves it now", "504", "description", "it timed out");
 }
 
 json_t *function_book_openapi(const struct function_book *b)

@@ -39,7 +39,7 @@ static bool rule_subject_ok(struct bytes text)
             plain[n++] = text.data[i];
         }
     }
-    return n < sizeof(plain) && subject_ok(bytes_of(plain, n));
+    return n < sizeof(plain) && subject_is_valid(bytes_of(plain, n));
 }
 
 static void read_subject(struct schema_context *c, const struct schema_key *key,
@@ -69,7 +69,7 @@ static void read_from(struct schema_context *c, const struct schema_key *key,
     for (; item; item = node->kind == YAML_LIST ? item->next : NULL) {
         if (!schema_expect(c, key, item, YAML_TEXT))
             return;
-        if (!subject_ok(item->text))
+        if (!subject_is_valid(item->text))
             schema_refuse(c, key, item->at,
                           "is not a valid subject: use words separated by dots, * for any one word "
                           "and > for all remaining words");
@@ -117,8 +117,8 @@ static void read_sets(struct schema_context *c, const struct schema_key *key,
     t->sets_n = read_pairs(c, key, node, t->sets, RULE_SETS_MAX);
 }
 
-static void read_folds(struct schema_context *c, const struct schema_key *key,
-                       const struct yaml_node *node, void *field)
+static void read_state_fields(struct schema_context *c, const struct schema_key *key,
+                              const struct yaml_node *node, void *field)
 {
     struct rule_text *t = field;
 
@@ -164,8 +164,8 @@ static void read_join(struct schema_context *c, const struct schema_key *key,
         read_pairs(c, key, node, t->sides, 2);
 }
 
-static void read_words(struct schema_context *c, const struct schema_key *key,
-                       const struct yaml_node *node, void *field)
+static void read_command(struct schema_context *c, const struct schema_key *key,
+                         const struct yaml_node *node, void *field)
 {
     static const char *const verbs[] = {"scale",   "run",     "start", "stop",
                                         "restart", "publish", "alert"};
@@ -306,7 +306,7 @@ static const struct schema_key rule_keys[] = {
     {.name = "state",
      .example = "state: {orders: \"default(state.orders, 0) + 1\"}",
      .type = SCHEMA_CUSTOM,
-     .read = read_folds,
+     .read = read_state_fields,
      FIELD(where)},
     {.name = "bucket", .example = "bucket: accounts", .type = SCHEMA_CUSTOM, .read = read_bucket},
     {.name = "late",
@@ -333,7 +333,7 @@ static const struct schema_key rule_keys[] = {
     {.name = "do",
      .example = "do: [scale, shop, \"{wanted}\"]",
      .type = SCHEMA_CUSTOM,
-     .read = read_words,
+     .read = read_command,
      FIELD(where)},
     {.name = "to",
      .example = "to: shop.unpaid",
@@ -404,7 +404,7 @@ struct cursor { /* the start of a line */
 };
 
 /* Returns the document that contains `line`, from one --- to the next. The search continues from the cursor. */
-static struct bytes source_of(struct bytes text, uint32_t line, struct cursor *cursor)
+static struct bytes find_document(struct bytes text, uint32_t line, struct cursor *cursor)
 {
     size_t from = cursor->offset, at = from;
 
@@ -456,7 +456,7 @@ static void check_rule(struct schema_context *c, const struct yaml_node *map,
     if (!t->to.len && !t->routes_n && !t->call.len && !t->words_n)
         spec_error(c->errors, map->at,
                    "to is missing: write to: shop.unpaid, or route, call or do");
-    else if (rule_prepare(rule, &spec->text, c->mem, &error))
+    else if (rule_compile(rule, &spec->text, c->mem, &error))
         report_rule_error(c, map, &error);
 }
 
@@ -486,7 +486,7 @@ int rule_file_read(const struct rule_spec **ret, size_t *ret_n, struct bytes tex
                 spec_error(errors, document->at, "rule: " BYTES_FMT " is defined twice",
                            BYTES_ARG(specs[n].name));
         }
-        specs[n].source = source_of(text, document->at.line, &cursor);
+        specs[n].source = find_document(text, document->at.line, &cursor);
         if (!errors->count)
             check_rule(&c, document, &specs[n++]);
     }

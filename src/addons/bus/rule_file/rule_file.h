@@ -29,7 +29,7 @@ struct rule_spec {
     struct bytes source; /* The rule's YAML document. */
 };
 
-/* Parses the rules into `mem`, and validates each with rule_prepare(). Returns 0, or SPEC_BAD with the reasons in
+/* Parses the rules into `mem`, and validates each with rule_compile(). Returns 0, or SPEC_BAD with the reasons in
  * `errors`. */
 int rule_file_read(const struct rule_spec **ret, size_t *ret_n, struct bytes text,
                    struct arena *mem, struct spec_errors *errors);

@@ -96,7 +96,7 @@ bool decimal_read(struct decimal *ret, struct bytes text)
 {
     bool negative = text.len && text.data[0] == '-', point = false;
     size_t at = negative, digits = 0;
-    int exponent = 0, more = 0;
+    int exponent = 0, written_exponent = 0;
     wide n = 0;
 
     for (; at < text.len; at++) {
@@ -120,8 +120,8 @@ bool decimal_read(struct decimal *ret, struct bytes text)
     if (!digits)
         return false;
     if (at < text.len && (text.data[at] | 0x20) == 'e')
-        at = read_exponent(text, at + 1, &more);
-    return at == text.len && round_to_fit(ret, negative ? -n : n, exponent + more);
+        at = read_exponent(text, at + 1, &written_exponent);
+    return at == text.len && round_to_fit(ret, negative ? -n : n, exponent + written_exponent);
 }
 
 void decimal_write(struct buf *out, struct decimal d)
@@ -279,10 +279,10 @@ struct decimal decimal_floor(struct decimal d)
     return (struct decimal){d.digits / unit - (rest < 0), 0};
 }
 
-bool decimal_whole(int64_t *ret, struct decimal d)
+bool decimal_to_int(int64_t *ret, struct decimal d)
 {
     if (d.digits < 0) {
-        bool fits = decimal_whole(ret, decimal_negate(d));
+        bool fits = decimal_to_int(ret, decimal_negate(d));
 
         *ret = -*ret;
         return fits;

@@ -34,6 +34,6 @@ bool decimal_remainder(struct decimal *ret, struct decimal a, struct decimal b);
 struct decimal decimal_round(struct decimal d, int decimals);
 struct decimal decimal_floor(struct decimal d);
 /* Truncates toward zero. Returns false if the result is out of range. */
-bool decimal_whole(int64_t *ret, struct decimal d);
+bool decimal_to_int(int64_t *ret, struct decimal d);
 
 #endif

@@ -16,7 +16,7 @@ static int emit_step(struct parser *p, struct step s, int grows)
     p->height += grows;
     if (p->height > STACK_MAX)
         return lexer_error(p, "the expression is too complex: split it");
-    if (++p->all_n > EXPR_STEPS_MAX)
+    if (++p->total_steps > EXPR_STEPS_MAX)
         return lexer_error(p, "it is too long: 512 names, values and operators at most");
     p->steps[p->steps_n++] = s;
     return 0;
@@ -157,7 +157,7 @@ static int emit_field(struct parser *p, const struct token *word)
     return emit_step(p, (struct step){.code = STEP_FIELD, .n = i}, 1);
 }
 
-uint32_t expr_find(const struct expr_scope *scope, const char *name)
+uint32_t expr_find_meta(const struct expr_scope *scope, const char *name)
 {
     for (uint32_t i = 0; i < scope->fields_n; i++) {
         if (!scope->fields[i].names_n && bytes_equal_str(scope->fields[i].names[0], name))
@@ -172,7 +172,7 @@ static int parse_or(struct parser *p);
 
 /* Parses a complete expression. A nested expression puts its steps after those of the outer one, until they are
  * copied. */
-static int parse_whole(struct parser *p, const struct expr **ret)
+static int parse_expression(struct parser *p, const struct expr **ret)
 {
     p->steps += p->steps_n;
     p->steps_n = 0;
@@ -198,7 +198,7 @@ static int parse_aggregate(struct parser *p, size_t kind)
     if (s->aggs_n == EXPR_AGGS_MAX)
         return lexer_error(p, "a window can have at most 16 aggregates");
     p->scope = s->each;
-    if (!lexer_is(p, ")") && parse_whole(p, &t.arg))
+    if (!lexer_is(p, ")") && parse_expression(p, &t.arg))
         return 1;
     if (!t.arg && t.kind != AGG_COUNT)
         return lexer_error(p, "an argument is missing, as in sum(price)");
@@ -460,7 +460,7 @@ int expr_parse(const struct expr **ret, struct bytes text, struct expr_scope *sc
     if (text.len > EXPR_BYTES_MAX)
         return lexer_error(&p, "it is too long: 4096 bytes at most");
     lexer_next(&p);
-    if (parse_whole(&p, ret))
+    if (parse_expression(&p, ret))
         return 1;
     return p.token.kind == TOKEN_END
                ? 0

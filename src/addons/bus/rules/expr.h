@@ -63,15 +63,15 @@ int expr_parse(const struct expr **ret, struct bytes text, struct expr_scope *sc
 
 /* Converts an RFC 3339 string, such as 2026-12-24T19:28:00+01:00, to milliseconds since 1970. Returns a number
  * unchanged, and null for anything else. */
-struct value expr_time(const struct value *v);
+struct value expr_to_time(const struct value *v);
 
 /* Returns the index of a name such as @time in the scope's fields; UINT32_MAX if no expression uses it. */
-uint32_t expr_find(const struct expr_scope *scope, const char *name);
+uint32_t expr_find_meta(const struct expr_scope *scope, const char *name);
 
 /* Evaluates an expression. `fields` and `aggs` are indexed as in its scope. The result may point into the inputs or
  * into `mem`. */
-struct value expr_value(const struct expr *e, const struct value *fields, const struct value *aggs,
-                        struct arena *mem);
-bool expr_true(const struct expr *e, const struct value *fields, struct arena *mem);
+struct value expr_eval(const struct expr *e, const struct value *fields, const struct value *aggs,
+                       struct arena *mem);
+bool expr_is_true(const struct expr *e, const struct value *fields, struct arena *mem);
 
 #endif

@@ -6,7 +6,7 @@
 
 static const struct value none;
 
-static struct value with_case(const struct value *v, uint8_t from, struct arena *mem)
+static struct value convert_case(const struct value *v, uint8_t from, struct arena *mem)
 {
     if (v->kind != VALUE_TEXT || v->text.len > EXPR_TEXT_MAX)
         return none;
@@ -22,12 +22,12 @@ static struct value with_case(const struct value *v, uint8_t from, struct arena 
 
 static struct value fn_lower(const struct value *args, struct arena *mem)
 {
-    return with_case(args, 'A', mem);
+    return convert_case(args, 'A', mem);
 }
 
 static struct value fn_upper(const struct value *args, struct arena *mem)
 {
-    return with_case(args, 'a', mem);
+    return convert_case(args, 'a', mem);
 }
 
 /* Counts the characters of a string, the items of a list, or the members of an object. */
@@ -57,7 +57,7 @@ static struct value fn_round(const struct value *args, struct arena *mem)
     (void)mem;
     if (args[0].kind != VALUE_NUMBER)
         return none;
-    if (args[1].kind == VALUE_NUMBER && !decimal_whole(&places, args[1].number))
+    if (args[1].kind == VALUE_NUMBER && !decimal_to_int(&places, args[1].number))
         return none;
     places = places > 18 ? 18 : places < -18 ? -18 : places;
     return value_number(decimal_round(args[0].number, (int)places));
@@ -100,7 +100,7 @@ static struct value fn_text(const struct value *args, struct arena *mem)
 
 /* ---- times ---- */
 
-struct value expr_time(const struct value *v)
+struct value expr_to_time(const struct value *v)
 {
     int64_t ms;
 
@@ -112,7 +112,7 @@ struct value expr_time(const struct value *v)
 static struct value fn_time(const struct value *args, struct arena *mem)
 {
     (void)mem;
-    return expr_time(args);
+    return expr_to_time(args);
 }
 
 /* ---- choices ---- */
@@ -125,7 +125,7 @@ static struct value fn_word(const struct value *args, struct arena *mem)
 
     (void)mem;
     if (args[0].kind != VALUE_TEXT || args[1].kind != VALUE_NUMBER ||
-        !decimal_whole(&n, args[1].number) || n < 1)
+        !decimal_to_int(&n, args[1].number) || n < 1)
         return none;
     for (;;) {
         const uint8_t *dot = t.len ? memchr(t.data, '.', t.len) : NULL;

@@ -25,7 +25,7 @@ static bool is_letter(uint8_t c)
     return (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
 }
 
-static bool is_word(uint8_t c)
+static bool is_word_char(uint8_t c)
 {
     return is_letter(c) || ascii_is_digit(c) || c == '_' || c == '@' || c >= 0x80;
 }
@@ -42,9 +42,9 @@ static size_t word_end(const struct parser *p, size_t from)
     do {
         before = at;
         if (at > from && at + 1 < p->text.len && p->text.data[at] == '.' &&
-            is_word(p->text.data[at + 1]))
+            is_word_char(p->text.data[at + 1]))
             at++;
-        while (at < p->text.len && is_word(p->text.data[at]))
+        while (at < p->text.len && is_word_char(p->text.data[at]))
             at++;
         at = bracket_end(p->text, at);
     } while (at != before);

@@ -18,7 +18,7 @@ struct parser {
     struct expr_scope *scope;
     /* Of the current expression. Nested expressions share one buffer of EXPR_STEPS_MAX. */
     struct step *steps;
-    size_t steps_n, all_n;
+    size_t steps_n, total_steps;
     int depth, height; /* Nesting depth and stack height. */
     struct expr_error *error;
 };

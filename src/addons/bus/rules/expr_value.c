@@ -42,7 +42,7 @@ static bool text_has(struct bytes text, struct bytes part, struct arena *mem)
 }
 
 /* `*` matches any number of bytes. */
-static bool text_like(struct bytes text, struct bytes pattern, struct arena *mem)
+static bool matches_glob(struct bytes text, struct bytes pattern, struct arena *mem)
 {
     bool first = true;
 
@@ -171,7 +171,7 @@ static struct value eval_binary(enum step_code code, const struct value *a, cons
         return value_bool(is_in(b, a, mem));
     case STEP_LIKE:
         return value_bool(a->kind == VALUE_TEXT && b->kind == VALUE_TEXT &&
-                          text_like(a->text, b->text, mem));
+                          matches_glob(a->text, b->text, mem));
     case STEP_LESS:
     case STEP_LESS_EQUAL:
     case STEP_GREATER:
@@ -202,8 +202,8 @@ static struct value eval_unary(const struct step *s, const struct value *v, stru
 
 /* ---- the loop ---- */
 
-struct value expr_value(const struct expr *e, const struct value *fields, const struct value *aggs,
-                        struct arena *mem)
+struct value expr_eval(const struct expr *e, const struct value *fields, const struct value *aggs,
+                       struct arena *mem)
 {
     struct value stack[STACK_MAX + 1] = {{0}}, *top = stack; /* stack[0] is unused. */
 
@@ -242,9 +242,9 @@ struct value expr_value(const struct expr *e, const struct value *fields, const 
     return *top;
 }
 
-bool expr_true(const struct expr *e, const struct value *fields, struct arena *mem)
+bool expr_is_true(const struct expr *e, const struct value *fields, struct arena *mem)
 {
-    struct value v = expr_value(e, fields, /* aggs= */ NULL, mem);
+    struct value v = expr_eval(e, fields, /* aggs= */ NULL, mem);
 
     return is_true(&v);
 }

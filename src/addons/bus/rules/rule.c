@@ -5,20 +5,20 @@
 #define DEFAULT_AHEAD_MS 60000
 #define DEFAULT_IDLE_MS  10000
 
-struct preparing {
+struct compiler {
     struct rule *rule;
     struct arena *mem;
     struct rule_error *error;
 };
 
-static int set_error(const struct preparing *p, const char *key, size_t at, const char *why)
+static int set_error(const struct compiler *p, const char *key, size_t at, const char *why)
 {
     *p->error = (struct rule_error){key, at, why};
     return 1;
 }
 
 /* An empty text gives a NULL expression. */
-static int compile_expr(const struct preparing *p, const struct expr **ret, const char *key,
+static int compile_expr(const struct compiler *p, const struct expr **ret, const char *key,
                         struct bytes text, struct expr_scope *scope)
 {
     struct expr_error error;
@@ -41,7 +41,7 @@ static enum rule_mode mode_of(const struct rule_text *t)
                                      : RULE_EACH;
 }
 
-static int check_window(const struct preparing *p)
+static int check_window(const struct compiler *p)
 {
     struct rule_text *t = &p->rule->text;
     bool window = t->size_ms || t->gap_ms;
@@ -66,7 +66,7 @@ static int check_window(const struct preparing *p)
     return 0;
 }
 
-static int check_pattern(const struct preparing *p)
+static int check_pattern(const struct compiler *p)
 {
     const struct rule_text *t = &p->rule->text;
 
@@ -82,7 +82,7 @@ static int check_pattern(const struct preparing *p)
                             : set_error(p, "pattern", 0, "needs a time limit, as in within: 15m");
 }
 
-static int check_rule(const struct preparing *p)
+static int check_rule(const struct compiler *p)
 {
     const struct rule_text *t = &p->rule->text;
 
@@ -103,7 +103,7 @@ static int check_rule(const struct preparing *p)
 
 /* ---- expressions ---- */
 
-static int compile_message_exprs(const struct preparing *p)
+static int compile_message_exprs(const struct compiler *p)
 {
     struct rule *r = p->rule;
     const struct rule_text *t = &r->text;
@@ -122,7 +122,7 @@ static int compile_message_exprs(const struct preparing *p)
            compile_expr(p, &r->without, "pattern.without", t->without, s);
 }
 
-static int compile_folds(const struct preparing *p)
+static int compile_folds(const struct compiler *p)
 {
     struct rule *r = p->rule;
 
@@ -138,15 +138,15 @@ static int compile_folds(const struct preparing *p)
     return 0;
 }
 
-static int compile_sets(const struct preparing *p)
+static int compile_sets(const struct compiler *p)
 {
-    static const char *const of_windows[] = {"key", "start", "end", NULL};
+    static const char *const window_fields[] = {"key", "start", "end", NULL};
     struct rule *r = p->rule;
 
-    r->sets_of = r->mode == RULE_EACH ? &r->messages : &r->bases;
+    r->set_scope = r->mode == RULE_EACH ? &r->messages : &r->bases;
     if (r->mode == RULE_WINDOW) {
         r->bases.each = &r->messages;
-        r->bases.names = of_windows;
+        r->bases.names = window_fields;
     }
     for (uint32_t i = 0; i < r->text.sets_n; i++) {
         const struct rule_pair *set = &r->text.sets[i];
@@ -154,14 +154,14 @@ static int compile_sets(const struct preparing *p)
 
         if (!set->text.len)
             return set_error(p, key, 0, "a value is missing");
-        if (compile_expr(p, &r->sets[i], key, set->text, r->sets_of))
+        if (compile_expr(p, &r->sets[i], key, set->text, r->set_scope))
             return 1;
     }
     return 0;
 }
 
 /* Compiles a template such as shop.{country}.orders. */
-static int compile_template(const struct preparing *p, struct rule_target *ret, const char *key,
+static int compile_template(const struct compiler *p, struct rule_target *ret, const char *key,
                             struct bytes text)
 {
     size_t at = 0;
@@ -187,7 +187,7 @@ static int compile_template(const struct preparing *p, struct rule_target *ret, 
     return 0;
 }
 
-static int compile_targets(const struct preparing *p)
+static int compile_targets(const struct compiler *p)
 {
     struct rule *r = p->rule;
 
@@ -213,20 +213,20 @@ static int compile_targets(const struct preparing *p)
     return r->text.to.len ? compile_template(p, &r->targets[r->targets_n++], "to", r->text.to) : 0;
 }
 
-int rule_prepare(struct rule *ret, const struct rule_text *text, struct arena *mem,
+int rule_compile(struct rule *ret, const struct rule_text *text, struct arena *mem,
                  struct rule_error *error)
 {
-    static const char *const of_messages[] = {"@subject", "@time", NULL};
-    static const char *const of_results[] = {"@key", "@start", "@end", NULL};
-    struct preparing p = {ret, mem, error};
+    static const char *const message_meta[] = {"@subject", "@time", NULL};
+    static const char *const result_meta[] = {"@key", "@start", "@end", NULL};
+    struct compiler p = {ret, mem, error};
 
     memset(ret, 0, sizeof(*ret));
     ret->text = *text;
     ret->mode = mode_of(text);
     ret->messages.mem = ret->bases.mem = ret->results.mem = mem;
-    ret->messages.meta = of_messages;
-    ret->bases.meta = of_results;
-    ret->results.meta = ret->mode == RULE_EACH ? NULL : of_results;
+    ret->messages.meta = message_meta;
+    ret->bases.meta = result_meta;
+    ret->results.meta = ret->mode == RULE_EACH ? NULL : result_meta;
     if (!text->ahead_ms)
         ret->text.ahead_ms = DEFAULT_AHEAD_MS;
     if (!text->idle_ms)

@@ -78,7 +78,7 @@ struct rule {
     struct expr_scope messages; /* Scope of expressions on input messages. */
     struct expr_scope bases;    /* Scope of results before `set`. */
     struct expr_scope results;
-    struct expr_scope *sets_of; /* The scope of `set`: `messages` or `bases`. */
+    struct expr_scope *set_scope; /* The scope of `set`: `messages` or `bases`. */
     const struct expr *where, *time, *key, *top, *sides[2], *first, *then, *without, *having;
     const struct expr *sets[RULE_SETS_MAX], *folds[RULE_SETS_MAX];
     struct rule_target targets[RULE_ROUTES_MAX + 1];
@@ -94,7 +94,7 @@ struct rule_error {
 
 /* Compiles a rule into `mem`. Returns 0, or 1 with *error set. The strings of `text` must outlive the rule, and *ret
  * must not be moved. */
-int rule_prepare(struct rule *ret, const struct rule_text *text, struct arena *mem,
+int rule_compile(struct rule *ret, const struct rule_text *text, struct arena *mem,
                  struct rule_error *error);
 
 #endif

@@ -10,33 +10,33 @@ static void add_to_sum(struct value *sum, const struct value *v)
 }
 
 /* Whether `v` replaces the aggregate's current value. */
-static bool should_replace(enum agg_kind kind, const struct aggregate *t, const struct value *v,
+static bool should_replace(enum agg_kind kind, const struct aggregate *agg, const struct value *v,
                            int64_t at_ms)
 {
     int order;
 
     if (v->kind == VALUE_NONE)
         return false;
-    if (t->value.kind == VALUE_NONE)
+    if (agg->value.kind == VALUE_NONE)
         return true;
     if (kind == AGG_FIRST)
-        return at_ms < t->at_ms;
+        return at_ms < agg->at_ms;
     if (kind == AGG_LAST)
-        return at_ms >= t->at_ms;
-    return value_compare(&order, v, &t->value) && (kind == AGG_MIN ? order < 0 : order > 0);
+        return at_ms >= agg->at_ms;
+    return value_compare(&order, v, &agg->value) && (kind == AGG_MIN ? order < 0 : order > 0);
 }
 
-static void add_value(struct rule_run *run, enum agg_kind kind, struct aggregate *t,
+static void add_value(struct rule_run *run, enum agg_kind kind, struct aggregate *agg,
                       const struct value *v, int64_t at_ms)
 {
     if (kind == AGG_SUM || kind == AGG_AVG) {
         if (v->kind != VALUE_NUMBER)
             return;
-        t->n++;
-        add_to_sum(&t->value, v);
-    } else if (should_replace(kind, t, v, at_ms)) {
-        panes_set_value(&run->panes, &t->value, v);
-        t->at_ms = at_ms;
+        agg->n++;
+        add_to_sum(&agg->value, v);
+    } else if (should_replace(kind, agg, v, at_ms)) {
+        panes_set_value(&run->panes, &agg->value, v);
+        agg->at_ms = at_ms;
     }
 }
 
@@ -45,15 +45,15 @@ void aggregates_add(struct rule_run *run, struct aggregate *aggs, int64_t at_ms)
     const struct expr_scope *s = &run->rule->bases;
 
     for (uint32_t i = 0; i < s->aggs_n; i++) {
-        const struct expr_aggregate *t = &s->aggs[i];
+        const struct expr_aggregate *def = &s->aggs[i];
 
-        if (t->kind == AGG_COUNT) {
-            aggs[i].n += !t->arg || expr_true(t->arg, run->fields, &run->mem);
+        if (def->kind == AGG_COUNT) {
+            aggs[i].n += !def->arg || expr_is_true(def->arg, run->fields, &run->mem);
             continue;
         }
-        struct value v = expr_value(t->arg, run->fields, NULL, &run->mem);
+        struct value v = expr_eval(def->arg, run->fields, NULL, &run->mem);
 
-        add_value(run, t->kind, &aggs[i], &v, at_ms);
+        add_value(run, def->kind, &aggs[i], &v, at_ms);
     }
 }
 
@@ -76,17 +76,17 @@ void aggregates_merge(struct rule_run *run, struct aggregate *to, const struct a
     }
 }
 
-struct value aggregate_value(const struct expr_aggregate *t, const struct aggregate *agg)
+struct value aggregate_value(const struct expr_aggregate *def, const struct aggregate *agg)
 {
     struct value ret = agg->value;
 
-    if (t->kind == AGG_COUNT)
+    if (def->kind == AGG_COUNT)
         return value_number(decimal_of(agg->n));
-    if (t->kind != AGG_SUM && t->kind != AGG_AVG)
+    if (def->kind != AGG_SUM && def->kind != AGG_AVG)
         return ret;
     if (ret.kind == VALUE_BOOL)
         return (struct value){0};
-    if (t->kind == AGG_SUM)
+    if (def->kind == AGG_SUM)
         return value_number(ret.number); /* An empty sum is 0. */
     return agg->n && decimal_divide(&ret.number, ret.number, decimal_of(agg->n))
                ? ret

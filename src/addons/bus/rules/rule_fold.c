@@ -2,13 +2,14 @@
 #include "addons/bus/rules/rule_run_internal.h"
 
 /* Returns the message with an additional member `state`. */
-static struct bytes with_state(struct rule_run *run, struct bytes message, const struct pane *pane)
+static struct bytes add_state_member(struct rule_run *run, struct bytes message,
+                                     const struct pane *pane)
 {
-    struct bytes state = pane->held ? pane->held->payload : bytes_str("null"), name;
+    struct bytes state = pane->messages ? pane->messages->payload : bytes_str("null"), name;
     struct value object, first;
     size_t at = 0;
 
-    json_value(&object, message, &run->mem);
+    json_parse_value(&object, message, &run->mem);
     if (object.kind != VALUE_OBJECT)
         object.text = bytes_str("{}");
     bool empty = !json_next(object.text, &at, &name, &first, &run->mem);
@@ -26,8 +27,8 @@ static struct bytes fill_nulls(struct rule_run *run, struct bytes next, const st
     struct buf ret = {0};
 
     /* Both objects have the rule's fields in the same order. */
-    while (pane->held && json_next_raw(next, &at, &name, &raw, &run->mem) &&
-           json_next_raw(pane->held->payload, &old_at, &old_name, &old, &run->mem)) {
+    while (pane->messages && json_next_raw(next, &at, &name, &raw, &run->mem) &&
+           json_next_raw(pane->messages->payload, &old_at, &old_name, &old, &run->mem)) {
         if (!bytes_equal_str(raw, "null") || !bytes_equal(name, old_name))
             continue;
         buf_append(&ret, next.data + copied, (size_t)(raw.data - next.data) - copied);
@@ -42,7 +43,7 @@ static struct bytes fill_nulls(struct rule_run *run, struct bytes next, const st
     return next;
 }
 
-void fold_on_message(struct rule_run *run, const struct current *c)
+void fold_on_message(struct rule_run *run, const struct current_message *c)
 {
     const struct rule *r = run->rule;
     struct pane *pane = panes_find(&run->panes, c->key, 0);
@@ -51,14 +52,14 @@ void fold_on_message(struct rule_run *run, const struct current *c)
 
     if (!pane)
         pane = panes_add(&run->panes, c->key, 0, INT64_MAX, c->m.origin);
-    m.payload = with_state(run, c->m.payload, pane);
-    message_pick(run, &m);
+    m.payload = add_state_member(run, c->m.payload, pane);
+    message_parse_fields(run, &m);
     object_put(run, &state, r->text.folds, r->folds, r->text.folds_n, run->fields,
                /* aggs= */ NULL);
     buf_byte(&state, '}');
     m.payload = fill_nulls(run, buf_bytes(&state), pane);
-    pane_release(&run->panes, pane);
-    pane_hold(&run->panes, pane, &m);
-    result_make(run, &(struct result_source){pane, &m, NULL}, m.payload);
+    pane_clear_messages(&run->panes, pane);
+    pane_add_message(&run->panes, pane, &m);
+    result_emit(run, &(struct result_source){pane, &m, NULL}, m.payload);
     buf_deinit(&state);
 }

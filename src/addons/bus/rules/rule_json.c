@@ -258,7 +258,7 @@ static struct value make_value(struct bytes t, struct arena *mem)
     return ret;
 }
 
-size_t json_value(struct value *ret, struct bytes text, struct arena *mem)
+size_t json_parse_value(struct value *ret, struct bytes text, struct arena *mem)
 {
     size_t from = skip_space(text, 0), end = value_end(text, from);
 
@@ -323,7 +323,8 @@ static uint64_t match_fields(const struct picker *p, uint64_t wanted, unsigned d
     return ret;
 }
 
-static void pick_in(const struct picker *p, uint64_t wanted, unsigned depth, struct bytes text);
+static void pick_in_container(const struct picker *p, uint64_t wanted, unsigned depth,
+                              struct bytes text);
 
 static void pick_one(const struct picker *p, uint64_t wanted, unsigned depth, const struct value *v)
 {
@@ -336,11 +337,12 @@ static void pick_one(const struct picker *p, uint64_t wanted, unsigned depth, co
         inner |= (uint64_t)(p->fields[i].names_n > depth) << i;
     }
     if (inner && (v->kind == VALUE_OBJECT || v->kind == VALUE_LIST))
-        pick_in(p, inner, depth, v->text);
+        pick_in_container(p, inner, depth, v->text);
 }
 
 /* Descends into a validated object or list. Each byte is rescanned at most JSON_NAMES_MAX times. */
-static void pick_in(const struct picker *p, uint64_t wanted, unsigned depth, struct bytes text)
+static void pick_in_container(const struct picker *p, uint64_t wanted, unsigned depth,
+                              struct bytes text)
 {
     struct bytes name;
     struct value v;
@@ -396,8 +398,8 @@ static size_t pick_members(const struct picker *p, uint64_t wanted, struct bytes
     }
 }
 
-bool json_pick(struct value *values, const struct json_field *fields, size_t n, struct bytes text,
-               struct arena *mem)
+bool json_pick_fields(struct value *values, const struct json_field *fields, size_t n,
+                      struct bytes text, struct arena *mem)
 {
     struct picker p = {values, fields, mem};
     size_t at = skip_space(text, 0);
@@ -413,7 +415,7 @@ bool json_pick(struct value *values, const struct json_field *fields, size_t n, 
 
         at = value_end(text, from);
         if (at != INVALID && text.data[from] == '[')
-            pick_in(&p, wanted, 0, bytes_of(text.data + from, at - from));
+            pick_in_container(&p, wanted, 0, bytes_of(text.data + from, at - from));
     }
     if (at != INVALID && skip_space(text, at) == text.len)
         return true;

@@ -19,12 +19,12 @@ struct json_field {
 
 /* Sets values[i] to the value of fields[i], or to null if it is missing. Of duplicate members, the last wins.
  * Returns false, with all values null, if the text is not JSON. Strings point into `text` or `mem`. */
-bool json_pick(struct value *values, const struct json_field *fields, size_t n, struct bytes text,
-               struct arena *mem);
+bool json_pick_fields(struct value *values, const struct json_field *fields, size_t n,
+                      struct bytes text, struct arena *mem);
 
 /* Parses the value at the start of `text`. Returns its length including surrounding whitespace, or 0 if it is
  * invalid. */
-size_t json_value(struct value *ret, struct bytes text, struct arena *mem);
+size_t json_parse_value(struct value *ret, struct bytes text, struct arena *mem);
 
 /* Iterates over the items of a list or the members of an object. Start with *at = 0. Returns false at the end.
  * `text` must already be validated, as the text of a value is. */

@@ -102,7 +102,7 @@ void panes_add_waiting(struct panes *p, const struct held_message *m)
         free_message(p, own);
 }
 
-struct held_message *panes_waiting(struct panes *p)
+struct held_message *panes_first_waiting(struct panes *p)
 {
     return TREE_FIRST(held_by_time, &p->waiting);
 }
@@ -118,23 +118,23 @@ void panes_remove_waiting(struct panes *p, struct held_message *m)
     free_message(p, m);
 }
 
-void pane_hold(struct panes *p, struct pane *pane, const struct held_message *m)
+void pane_add_message(struct panes *p, struct pane *pane, const struct held_message *m)
 {
-    *pane->held_end = copy_message(p, m);
-    pane->held_end = &(*pane->held_end)->next;
-    pane->held_n++;
+    *pane->messages_tail = copy_message(p, m);
+    pane->messages_tail = &(*pane->messages_tail)->next;
+    pane->messages_n++;
 }
 
-void pane_release(struct panes *p, struct pane *pane)
+void pane_clear_messages(struct panes *p, struct pane *pane)
 {
-    while (pane->held) {
-        struct held_message *m = pane->held;
+    while (pane->messages) {
+        struct held_message *m = pane->messages;
 
-        pane->held = m->next;
+        pane->messages = m->next;
         free_message(p, m);
     }
-    pane->held_end = &pane->held;
-    pane->held_n = 0;
+    pane->messages_tail = &pane->messages;
+    pane->messages_n = 0;
 }
 
 /* ---- panes ---- */
@@ -156,7 +156,7 @@ struct pane *panes_add(struct panes *p, struct bytes key, int64_t start_ms, int6
     pane->start_ms = start_ms;
     pane->end_ms = end_ms;
     pane->origin = origin;
-    pane->held_end = &pane->held;
+    pane->messages_tail = &pane->messages;
     TREE_INSERT(panes_by_key, &p->by_key, pane);
     TREE_INSERT(panes_by_end, &p->by_end, pane);
     p->bytes += size_of_pane(p, pane);
@@ -171,7 +171,7 @@ void panes_remove(struct panes *p, struct pane *pane)
     for (uint32_t i = 0; i < p->aggs_n; i++)
         panes_set_value(p, &pane->aggs[i].value, &(struct value){0});
     panes_set_value(p, &pane->best, &(struct value){0});
-    pane_release(p, pane);
+    pane_clear_messages(p, pane);
     p->bytes -= size_of_pane(p, pane);
     p->count--;
     mem_free(pane);
@@ -219,6 +219,6 @@ void panes_deinit(struct panes *p)
 
     while ((pane = panes_first_by_end(p)))
         panes_remove(p, pane);
-    while ((m = panes_waiting(p)))
+    while ((m = panes_first_waiting(p)))
         panes_remove_waiting(p, m);
 }

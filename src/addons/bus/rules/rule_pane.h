@@ -32,12 +32,12 @@ struct aggregate {
 struct pane {
     TREE_ENTRY(pane) by_key;
     TREE_ENTRY(pane) by_end;
-    struct bytes key;          /* as JSON */
-    int64_t start_ms, end_ms;  /* The end is exclusive. */
-    struct origin origin;      /* The lowest origin of its messages. */
-    struct held_message *held; /* In order of arrival. */
-    struct held_message **held_end;
-    uint32_t held_n;
+    struct bytes key;              /* as JSON */
+    int64_t start_ms, end_ms;      /* The end is exclusive. */
+    struct origin origin;          /* The lowest origin of its messages. */
+    struct held_message *messages; /* In order of arrival. */
+    struct held_message **messages_tail;
+    uint32_t messages_n;
     struct value best; /* The greatest value so far, for `top`. */
     struct aggregate *aggs;
 };
@@ -73,15 +73,16 @@ struct pane *panes_first_by_end(struct panes *p);
 void panes_move(struct panes *p, struct pane *pane, int64_t start_ms, int64_t end_ms,
                 struct origin origin);
 
-void pane_hold(struct panes *p, struct pane *pane,
-               const struct held_message *m);          /* Appends a copy. */
-void pane_release(struct panes *p, struct pane *pane); /* Frees all of the pane's messages. */
+void pane_add_message(struct panes *p, struct pane *pane,
+                      const struct held_message *m); /* Appends a copy. */
+void pane_clear_messages(struct panes *p,
+                         struct pane *pane); /* Frees all of the pane's messages. */
 /* Replaces *to with an owned copy of *v. */
 void panes_set_value(struct panes *p, struct value *to, const struct value *v);
 
 void panes_add_waiting(struct panes *p,
-                       const struct held_message *m); /* Adds a copy to the reorder buffer. */
-struct held_message *panes_waiting(struct panes *p);  /* The earliest, or NULL. */
+                       const struct held_message *m);      /* Adds a copy to the reorder buffer. */
+struct held_message *panes_first_waiting(struct panes *p); /* The earliest, or NULL. */
 struct held_message *panes_waiting_next(struct held_message *m);
 void panes_remove_waiting(struct panes *p, struct held_message *m); /* Frees the message. */
 

@@ -9,13 +9,13 @@ static void emit_match(struct rule_run *run, struct pane *pane, const struct hel
     struct buf base = {0};
 
     buf_printf(&base, "{\"first\": " BYTES_FMT ", \"then\": " BYTES_FMT "}",
-               BYTES_ARG(pane->held->payload), BYTES_ARG(then->payload));
-    result_make(run, &(struct result_source){pane, pane->held, then}, buf_bytes(&base));
+               BYTES_ARG(pane->messages->payload), BYTES_ARG(then->payload));
+    result_emit(run, &(struct result_source){pane, pane->messages, then}, buf_bytes(&base));
     buf_deinit(&base);
 }
 
 /* Ends all open matches of the message's key, and emits them if `completes`. */
-static void end_matches(struct rule_run *run, const struct current *c, bool completes)
+static void end_matches(struct rule_run *run, const struct current_message *c, bool completes)
 {
     struct pane *next, *pane = panes_find(&run->panes, c->key, INT64_MIN);
 
@@ -29,25 +29,26 @@ static void end_matches(struct rule_run *run, const struct current *c, bool comp
     }
 }
 
-void pattern_on_message(struct rule_run *run, const struct current *c)
+void pattern_on_message(struct rule_run *run, const struct current_message *c)
 {
     const struct rule *r = run->rule;
 
-    if (r->without && expr_true(r->without, run->fields, &run->mem))
+    if (r->without && expr_is_true(r->without, run->fields, &run->mem))
         end_matches(run, c, /* completes= */ false);
-    if (r->then && expr_true(r->then, run->fields, &run->mem))
+    if (r->then && expr_is_true(r->then, run->fields, &run->mem))
         end_matches(run, c, /* completes= */ true);
-    if (!expr_true(r->first, run->fields, &run->mem))
+    if (!expr_is_true(r->first, run->fields, &run->mem))
         return;
     struct pane *pane =
         panes_add(&run->panes, c->key, c->m.at_ms, c->m.at_ms + r->text.within_ms + 1, c->m.origin);
 
-    pane_hold(&run->panes, pane, &c->m);
+    pane_add_message(&run->panes, pane, &c->m);
 }
 
 void pattern_close(struct rule_run *run, struct pane *pane)
 {
     if (!run->rule->then)
-        result_make(run, &(struct result_source){pane, pane->held, NULL}, pane->held->payload);
+        result_emit(run, &(struct result_source){pane, pane->messages, NULL},
+                    pane->messages->payload);
     panes_remove(&run->panes, pane);
 }

@@ -5,7 +5,7 @@
 
 /* ---- ids ---- */
 
-static void id_part(struct buf *out, const struct held_message *m)
+static void append_origin(struct buf *out, const struct held_message *m)
 {
     if (m)
         buf_printf(out, "%s%u.%llu", out->len ? "+" : "", m->origin.source,
@@ -13,15 +13,15 @@ static void id_part(struct buf *out, const struct held_message *m)
 }
 
 /* The pane and the source messages together identify a result uniquely. */
-static const char *id_of(struct rule_run *run, const struct result_source *src)
+static const char *make_result_id(struct rule_run *run, const struct result_source *src)
 {
     struct buf id = {0};
 
     if (src->pane)
         buf_printf(&id, "%u.%llu@%lld", src->pane->origin.source,
                    (unsigned long long)src->pane->origin.seq, (long long)src->pane->start_ms);
-    id_part(&id, src->a);
-    id_part(&id, src->b);
+    append_origin(&id, src->a);
+    append_origin(&id, src->b);
     const char *ret = arena_str(&run->mem, buf_bytes(&id));
 
     buf_deinit(&id);
@@ -30,7 +30,7 @@ static const char *id_of(struct rule_run *run, const struct result_source *src)
 
 /* ---- payload ---- */
 
-static bool is_set(const struct rule *r, struct bytes name)
+static bool is_replaced_by_set(const struct rule *r, struct bytes name)
 {
     for (uint32_t i = 0; i < r->text.sets_n; i++) {
         if (bytes_equal(r->text.sets[i].name, name))
@@ -53,7 +53,7 @@ void object_put(struct rule_run *run, struct buf *out, const struct rule_pair *n
                 const struct value *aggs)
 {
     for (uint32_t i = 0; i < n; i++) {
-        struct value v = expr_value(values[i], fields, aggs, &run->mem);
+        struct value v = expr_eval(values[i], fields, aggs, &run->mem);
 
         put_name(out, names[i].name);
         value_write(out, &v);
@@ -61,15 +61,15 @@ void object_put(struct rule_run *run, struct buf *out, const struct rule_pair *n
 }
 
 /* Copies the members of `base`, except those that `set` replaces. */
-static void put_rest(struct rule_run *run, struct buf *out, struct bytes base)
+static void put_unchanged_members(struct rule_run *run, struct buf *out, struct bytes base)
 {
     struct bytes name, raw;
     struct value object;
     size_t at = 0;
 
-    json_value(&object, base, &run->mem);
+    json_parse_value(&object, base, &run->mem);
     while (object.kind == VALUE_OBJECT && json_next_raw(object.text, &at, &name, &raw, &run->mem)) {
-        if (is_set(run->rule, name))
+        if (is_replaced_by_set(run->rule, name))
             continue;
         put_name(out, name);
         buf_append(out, raw.data, raw.len);
@@ -79,10 +79,11 @@ static void put_rest(struct rule_run *run, struct buf *out, struct bytes base)
 static void set_pane_meta(struct rule_run *run, const struct expr_scope *s, struct value *fields,
                           const struct pane *pane)
 {
-    uint32_t key = expr_find(s, "@key"), start = expr_find(s, "@start"), end = expr_find(s, "@end");
+    uint32_t key = expr_find_meta(s, "@key"), start = expr_find_meta(s, "@start"),
+             end = expr_find_meta(s, "@end");
 
     if (key != UINT32_MAX)
-        json_value(&fields[key], pane->key, &run->mem);
+        json_parse_value(&fields[key], pane->key, &run->mem);
     if (start != UINT32_MAX)
         fields[start] = value_number(decimal_of(pane->start_ms));
     if (end != UINT32_MAX)
@@ -93,13 +94,13 @@ static void set_pane_meta(struct rule_run *run, const struct expr_scope *s, stru
 static const struct value *fields_for_sets(struct rule_run *run, const struct result_source *src,
                                            struct bytes base)
 {
-    const struct expr_scope *s = run->rule->sets_of;
+    const struct expr_scope *s = run->rule->set_scope;
 
     if (s == &run->rule->messages)
         return run->fields;
     struct value *fields = arena_array(&run->mem, JSON_FIELDS_MAX, sizeof(*fields));
 
-    json_pick(fields, s->fields, s->fields_n, base, &run->mem);
+    json_pick_fields(fields, s->fields, s->fields_n, base, &run->mem);
     set_pane_meta(run, s, fields, src->pane);
     return fields;
 }
@@ -118,7 +119,7 @@ static struct bytes apply_sets(struct rule_run *run, const struct result_source 
         aggs[i] = aggregate_value(&r->bases.aggs[i], &src->pane->aggs[i]);
     buf_reset(&run->object);
     if (!r->text.make)
-        put_rest(run, &run->object, base);
+        put_unchanged_members(run, &run->object, base);
     object_put(run, &run->object, r->text.sets, r->sets, r->text.sets_n, fields, aggs);
     buf_byte(&run->object, '}');
     return buf_bytes(&run->object);
@@ -127,7 +128,7 @@ static struct bytes apply_sets(struct rule_run *run, const struct result_source 
 /* ---- routing ---- */
 
 /* Replaces characters that are invalid in a subject token with underscores. */
-static void put_word(struct buf *out, const struct value *v)
+static void put_subject_token(struct buf *out, const struct value *v)
 {
     size_t from = out->len;
 
@@ -150,10 +151,10 @@ static struct bytes expand_template(struct rule_run *run, const struct rule_targ
         const struct rule_part *part = &t->parts[i];
 
         if (part->value) {
-            struct value v = expr_value(part->value, fields, NULL, &run->mem);
+            struct value v = expr_eval(part->value, fields, NULL, &run->mem);
 
             if (is_subject)
-                put_word(&out, &v);
+                put_subject_token(&out, &v);
             else
                 value_print(&out, &v);
         } else {
@@ -174,13 +175,13 @@ static void route_and_emit(struct rule_run *run, const struct result_source *src
     struct rule_result result = {.payload = payload};
 
     if (r->results.fields_n)
-        json_pick(fields, r->results.fields, r->results.fields_n, payload, &run->mem);
+        json_pick_fields(fields, r->results.fields, r->results.fields_n, payload, &run->mem);
     if (src->pane)
         set_pane_meta(run, &r->results, fields, src->pane);
-    if (r->having && !expr_true(r->having, fields, &run->mem))
+    if (r->having && !expr_is_true(r->having, fields, &run->mem))
         return;
     for (uint32_t i = 0; i < r->targets_n && !result.subject.len; i++) {
-        if (!r->targets[i].when || expr_true(r->targets[i].when, fields, &run->mem))
+        if (!r->targets[i].when || expr_is_true(r->targets[i].when, fields, &run->mem))
             result.subject = expand_template(run, &r->targets[i], fields, true);
     }
     if (r->targets_n && !result.subject.len)
@@ -188,17 +189,17 @@ static void route_and_emit(struct rule_run *run, const struct result_source *src
     result.call = expand_template(run, &r->call, fields, true);
     for (uint32_t i = 0; i < r->text.words_n; i++)
         result.words[result.words_n++] = expand_template(run, &r->words[i], fields, false);
-    result.id = id_of(run, src);
+    result.id = make_result_id(run, src);
     run->counts.results++;
     run->emit(run->arg, &result);
 }
 
-void result_make(struct rule_run *run, const struct result_source *src, struct bytes base)
+void result_emit(struct rule_run *run, const struct result_source *src, struct bytes base)
 {
     route_and_emit(run, src, apply_sets(run, src, base));
 }
 
-void result_late(struct rule_run *run, const struct held_message *m)
+void result_emit_late(struct rule_run *run, const struct held_message *m)
 {
     struct rule_result result = {
         .subject = run->rule->text.late_to, .payload = m->payload, .late = true};

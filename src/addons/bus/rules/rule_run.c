@@ -30,12 +30,12 @@ void rule_run_free(struct rule_run *run)
 
 /* ---- messages ---- */
 
-bool message_pick(struct rule_run *run, const struct held_message *m)
+bool message_parse_fields(struct rule_run *run, const struct held_message *m)
 {
     const struct expr_scope *s = &run->rule->messages;
-    uint32_t subject = expr_find(s, "@subject"), time = expr_find(s, "@time");
+    uint32_t subject = expr_find_meta(s, "@subject"), time = expr_find_meta(s, "@time");
 
-    if (!json_pick(run->fields, s->fields, s->fields_n, m->payload, &run->mem))
+    if (!json_pick_fields(run->fields, s->fields, s->fields_n, m->payload, &run->mem))
         return false;
     if (subject != UINT32_MAX)
         run->fields[subject] = value_text(m->subject);
@@ -44,14 +44,14 @@ bool message_pick(struct rule_run *run, const struct held_message *m)
     return true;
 }
 
-static bool read_key(struct rule_run *run, struct current *c)
+static bool read_key(struct rule_run *run, struct current_message *c)
 {
     struct buf text = {0};
 
     c->key = bytes_str("null");
     if (!run->rule->key)
         return true;
-    struct value v = expr_value(run->rule->key, run->fields, NULL, &run->mem);
+    struct value v = expr_eval(run->rule->key, run->fields, NULL, &run->mem);
 
     value_write_key(&text, &v);
     c->key = arena_bytes(&run->mem, buf_bytes(&text));
@@ -60,9 +60,9 @@ static bool read_key(struct rule_run *run, struct current *c)
 }
 
 /* Parses a message's fields and key. Returns false if it is not JSON or has no key. */
-static bool current_read(struct rule_run *run, struct current *c)
+static bool parse_fields_and_key(struct rule_run *run, struct current_message *c)
 {
-    return message_pick(run, &c->m) && read_key(run, c);
+    return message_parse_fields(run, &c->m) && read_key(run, c);
 }
 
 /* ---- time ---- */
@@ -76,20 +76,20 @@ static bool is_idle(const struct rule_run *run, const struct source *s, int64_t 
  * one by the clock. INT64_MIN if unknown. */
 static int64_t min_event_time(const struct rule_run *run, int64_t now_ms)
 {
-    int64_t least = INT64_MAX, silent = INT64_MIN;
+    int64_t active_min = INT64_MAX, idle_max = INT64_MIN;
 
     for (uint32_t i = 0; i < run->sources_n; i++) {
         const struct source *s = &run->sources[i];
 
         if (!is_idle(run, s, now_ms)) {
-            int64_t time = s->any ? s->time_ms : INT64_MIN;
+            int64_t time = s->has_time ? s->time_ms : INT64_MIN;
 
-            least = time < least ? time : least;
-        } else if (s->any && s->time_ms + (now_ms - s->received_ms) > silent) {
-            silent = s->time_ms + (now_ms - s->received_ms);
+            active_min = time < active_min ? time : active_min;
+        } else if (s->has_time && s->time_ms + (now_ms - s->received_ms) > idle_max) {
+            idle_max = s->time_ms + (now_ms - s->received_ms);
         }
     }
-    return least == INT64_MAX ? silent : least;
+    return active_min == INT64_MAX ? idle_max : active_min;
 }
 
 static void close_panes(struct rule_run *run, int64_t time_ms)
@@ -110,11 +110,11 @@ static void release_waiting(struct rule_run *run)
 {
     struct held_message *m;
 
-    while ((m = panes_waiting(&run->panes)) && m->at_ms <= run->watermark_ms) {
-        struct current c = {.m = *m};
+    while ((m = panes_first_waiting(&run->panes)) && m->at_ms <= run->watermark_ms) {
+        struct current_message c = {.m = *m};
 
         close_panes(run, m->at_ms);
-        if (current_read(run, &c))
+        if (parse_fields_and_key(run, &c))
             pattern_on_message(run, &c);
         panes_remove_waiting(&run->panes, m);
         arena_reset(&run->mem);
@@ -138,10 +138,10 @@ void rule_run_tick(struct rule_run *run, int64_t now_ms)
     arena_reset(&run->mem);
 }
 
-int64_t rule_run_due(struct rule_run *run, int64_t now_ms)
+int64_t rule_run_deadline(struct rule_run *run, int64_t now_ms)
 {
     const struct pane *pane = panes_first_by_end(&run->panes);
-    const struct held_message *m = panes_waiting(&run->panes);
+    const struct held_message *m = panes_first_waiting(&run->panes);
     int64_t first = pane ? pane->end_ms : INT64_MAX, due = INT64_MAX, ahead = INT64_MIN;
 
     first = m && m->at_ms < first ? m->at_ms : first;
@@ -154,7 +154,7 @@ int64_t rule_run_due(struct rule_run *run, int64_t now_ms)
             due = s->received_ms + run->rule->text.idle_ms < due
                       ? s->received_ms + run->rule->text.idle_ms
                       : due;
-        else if (s->any && s->time_ms - s->received_ms > ahead)
+        else if (s->has_time && s->time_ms - s->received_ms > ahead)
             ahead = s->time_ms - s->received_ms;
     }
     /* All sources are idle, so the clock drives time. */
@@ -170,12 +170,12 @@ static bool read_time(struct rule_run *run, struct held_message *m, int64_t now_
 {
     if (!run->rule->time)
         return true;
-    struct value v = expr_value(run->rule->time, run->fields, NULL, &run->mem);
+    struct value v = expr_eval(run->rule->time, run->fields, NULL, &run->mem);
 
-    v = expr_time(&v);
-    if (v.kind != VALUE_NUMBER || !decimal_whole(&m->at_ms, v.number))
+    v = expr_to_time(&v);
+    if (v.kind != VALUE_NUMBER || !decimal_to_int(&m->at_ms, v.number))
         return false;
-    uint32_t time = expr_find(&run->rule->messages, "@time");
+    uint32_t time = expr_find_meta(&run->rule->messages, "@time");
 
     if (time != UINT32_MAX)
         run->fields[time] = value_number(decimal_of(m->at_ms));
@@ -184,11 +184,11 @@ static bool read_time(struct rule_run *run, struct held_message *m, int64_t now_
 
 static void emit_stateless(struct rule_run *run, const struct held_message *m)
 {
-    result_make(run, &(struct result_source){.a = m}, m->payload);
+    result_emit(run, &(struct result_source){.a = m}, m->payload);
 }
 
 /* Returns false if the message is late, or the state is full. */
-static bool add_to_state(struct rule_run *run, const struct current *c)
+static bool add_to_state(struct rule_run *run, const struct current_message *c)
 {
     if (run->panes.bytes > RULE_MEMORY_MAX) {
         run->counts.full++;
@@ -208,9 +208,9 @@ static bool add_to_state(struct rule_run *run, const struct current *c)
 
 static void process_message(struct rule_run *run, const struct held_message *m)
 {
-    struct current c = {.m = *m};
+    struct current_message c = {.m = *m};
 
-    if (run->rule->where && !expr_true(run->rule->where, run->fields, &run->mem))
+    if (run->rule->where && !expr_is_true(run->rule->where, run->fields, &run->mem))
         return;
     run->counts.matched++;
     if (run->rule->mode == RULE_EACH) {
@@ -219,7 +219,7 @@ static void process_message(struct rule_run *run, const struct held_message *m)
         run->counts.no_key++;
     } else if (!add_to_state(run, &c)) {
         run->counts.late++;
-        result_late(run, m);
+        result_emit_late(run, m);
     }
 }
 
@@ -233,15 +233,15 @@ void rule_run_feed(struct rule_run *run, const struct rule_message *message, int
 
     run->counts.received++;
     s->received_ms = now_ms;
-    if (!message_pick(run, &m)) {
+    if (!message_parse_fields(run, &m)) {
         run->counts.no_json++;
     } else if (!read_time(run, &m, now_ms)) {
         run->counts.wrong_time++;
-        result_late(run, &m);
+        result_emit_late(run, &m);
     } else {
         process_message(run, &m);
-        s->time_ms = s->any && s->time_ms > m.at_ms ? s->time_ms : m.at_ms;
-        s->any = true;
+        s->time_ms = s->has_time && s->time_ms > m.at_ms ? s->time_ms : m.at_ms;
+        s->has_time = true;
         if (run->rule->mode != RULE_EACH)
             advance_watermark(run, now_ms);
     }

@@ -49,9 +49,9 @@ struct rule_run *rule_run_new(const struct rule *rule, uint32_t sources, int64_t
 void rule_run_free(struct rule_run *run); /* Accepts NULL. */
 
 void rule_run_feed(struct rule_run *run, const struct rule_message *m, int64_t now_ms);
-/* Advances time without a message. Call it at rule_run_due(), which returns INT64_MAX if nothing is pending. */
+/* Advances time without a message. Call it at rule_run_deadline(), which returns INT64_MAX if nothing is pending. */
 void rule_run_tick(struct rule_run *run, int64_t now_ms);
-int64_t rule_run_due(struct rule_run *run, int64_t now_ms);
+int64_t rule_run_deadline(struct rule_run *run, int64_t now_ms);
 
 struct rule_counts rule_run_counts(const struct rule_run *run);
 

@@ -6,7 +6,7 @@
 #include "addons/bus/rules/rule_run.h"
 
 struct source {
-    bool any;            /* A message with a valid time has arrived. */
+    bool has_time;       /* A message with a valid time has arrived. */
     int64_t time_ms;     /* The highest event time so far. */
     int64_t received_ms; /* Clock time of the last message. */
 };
@@ -26,27 +26,27 @@ struct rule_run {
 };
 
 /* The message being processed, whose fields are in run->fields. */
-struct current {
+struct current_message {
     struct held_message m;
     struct bytes key;
 };
 
 /* Returns false if all of the message's windows are closed. */
-bool window_on_message(struct rule_run *run, const struct current *c);
+bool window_on_message(struct rule_run *run, const struct current_message *c);
 /* Emits the results and frees the pane. */
 void window_close(struct rule_run *run, struct pane *pane);
 
-void pattern_on_message(struct rule_run *run, const struct current *c);
+void pattern_on_message(struct rule_run *run, const struct current_message *c);
 void pattern_close(struct rule_run *run, struct pane *pane);
 
-void fold_on_message(struct rule_run *run, const struct current *c);
+void fold_on_message(struct rule_run *run, const struct current_message *c);
 /* Parses a message into run->fields. Returns false if it is not JSON. */
-bool message_pick(struct rule_run *run, const struct held_message *m);
+bool message_parse_fields(struct rule_run *run, const struct held_message *m);
 
 /* Add the current message to a window's aggregates; merge those of two windows; get an aggregate's result. */
 void aggregates_add(struct rule_run *run, struct aggregate *aggs, int64_t at_ms);
 void aggregates_merge(struct rule_run *run, struct aggregate *to, const struct aggregate *from);
-struct value aggregate_value(const struct expr_aggregate *t, const struct aggregate *agg);
+struct value aggregate_value(const struct expr_aggregate *def, const struct aggregate *agg);
 
 /* The sources of a result. `pane` is NULL for a stateless rule. */
 struct result_source {
@@ -54,11 +54,11 @@ struct result_source {
     const struct held_message *a, *b; /* may be NULL */
 };
 /* Applies `set` to the JSON object `base`, and emits the result unless `having` or the routes exclude it. */
-void result_make(struct rule_run *run, const struct result_source *src, struct bytes base);
+void result_emit(struct rule_run *run, const struct result_source *src, struct bytes base);
 /* Appends members to a JSON object: each name with the value of its expression. */
 void object_put(struct rule_run *run, struct buf *out, const struct rule_pair *names,
                 const struct expr *const *values, uint32_t n, const struct value *fields,
                 const struct value *aggs);
-void result_late(struct rule_run *run, const struct held_message *m);
+void result_emit_late(struct rule_run *run, const struct held_message *m);
 
 #endif

@@ -7,7 +7,7 @@
 #define VERSION 1
 #define COUNTS  8
 
-static uint64_t *count_of(struct rule_counts *c, size_t i)
+static uint64_t *counter_at(struct rule_counts *c, size_t i)
 {
     uint64_t *const all[COUNTS] = {&c->received, &c->no_json, &c->no_key,     &c->matched,
                                    &c->results,  &c->late,    &c->wrong_time, &c->full};
@@ -55,7 +55,7 @@ static void put_origin(struct buf *out, struct origin o)
     put_varint(out, o.seq);
 }
 
-static void put_held(struct buf *out, const struct held_message *m)
+static void put_message(struct buf *out, const struct held_message *m)
 {
     put_origin(out, m->origin);
     put_signed(out, m->at_ms);
@@ -76,9 +76,9 @@ static void put_pane(const struct panes *p, struct buf *out, const struct pane *
         put_signed(out, pane->aggs[i].at_ms);
         put_value(out, &pane->aggs[i].value);
     }
-    put_varint(out, pane->held_n);
-    for (const struct held_message *m = pane->held; m; m = m->next)
-        put_held(out, m);
+    put_varint(out, pane->messages_n);
+    for (const struct held_message *m = pane->messages; m; m = m->next)
+        put_message(out, m);
 }
 
 void rule_run_save(struct rule_run *run, struct buf *out)
@@ -90,19 +90,19 @@ void rule_run_save(struct rule_run *run, struct buf *out)
     put_signed(out, run->watermark_ms);
     put_varint(out, run->sources_n);
     for (uint32_t i = 0; i < run->sources_n; i++) {
-        put_varint(out, run->sources[i].any);
+        put_varint(out, run->sources[i].has_time);
         put_signed(out, run->sources[i].time_ms);
     }
     for (size_t i = 0; i < COUNTS; i++)
-        put_varint(out, *count_of(&run->counts, i));
+        put_varint(out, *counter_at(&run->counts, i));
     put_varint(out, run->panes.count);
     for (struct pane *pane = panes_first_by_key(&run->panes); pane; pane = panes_next(pane))
         put_pane(&run->panes, out, pane);
-    for (struct held_message *m = panes_waiting(&run->panes); m; m = panes_waiting_next(m))
+    for (struct held_message *m = panes_first_waiting(&run->panes); m; m = panes_waiting_next(m))
         waiting++;
     put_varint(out, waiting);
-    for (struct held_message *m = panes_waiting(&run->panes); m; m = panes_waiting_next(m))
-        put_held(out, m);
+    for (struct held_message *m = panes_first_waiting(&run->panes); m; m = panes_waiting_next(m))
+        put_message(out, m);
 }
 
 /* ---- reading: errors set the sticky flag `bad` ---- */
@@ -162,7 +162,7 @@ static bool is_json_container(struct bytes json, struct arena *mem)
 {
     struct value v;
 
-    return json_value(&v, json, mem) == json.len &&
+    return json_parse_value(&v, json, mem) == json.len &&
            (v.kind == VALUE_LIST || v.kind == VALUE_OBJECT) && v.text.len == json.len;
 }
 
@@ -181,7 +181,7 @@ static struct value get_value(struct reader *r, struct arena *mem)
     } else if (ret.kind == VALUE_HUGE) {
         struct bytes text = get_text(r);
 
-        r->bad |= json_value(&ret, text, mem) != text.len ||
+        r->bad |= json_parse_value(&ret, text, mem) != text.len ||
                   (ret.kind != VALUE_NUMBER && ret.kind != VALUE_HUGE);
     } else if (ret.kind > VALUE_NUMBER) {
         ret.text = get_text(r);
@@ -197,7 +197,7 @@ static struct origin get_origin(const struct rule_run *run, struct reader *r)
     return (struct origin){source, get_varint(r)};
 }
 
-static struct held_message get_held(const struct rule_run *run, struct reader *r)
+static struct held_message get_message(const struct rule_run *run, struct reader *r)
 {
     struct held_message m = {.origin = get_origin(run, r)};
 
@@ -231,11 +231,11 @@ static struct pane *get_pane(struct rule_run *run, struct reader *r, struct pane
         panes_set_value(&run->panes, &pane->aggs[i].value, &v);
     }
     for (uint64_t n = get_below(r, RULE_HELD_MAX + 1); n && !r->bad; n--) {
-        struct held_message m = get_held(run, r);
+        struct held_message m = get_message(run, r);
 
-        pane_hold(&run->panes, pane, &m);
+        pane_add_message(&run->panes, pane, &m);
     }
-    r->bad |= run->rule->mode == RULE_PATTERN && !pane->held;
+    r->bad |= run->rule->mode == RULE_PATTERN && !pane->messages;
     return pane;
 }
 
@@ -250,16 +250,16 @@ int rule_run_load(struct rule_run *run, struct bytes in, int64_t now_ms)
     if (get_varint(&r) != run->sources_n)
         return 1;
     for (uint32_t i = 0; i < run->sources_n; i++) {
-        run->sources[i].any = get_below(&r, 2);
+        run->sources[i].has_time = get_below(&r, 2);
         run->sources[i].time_ms = get_signed(&r);
         run->sources[i].received_ms = now_ms;
     }
     for (size_t i = 0; i < COUNTS; i++)
-        *count_of(&run->counts, i) = get_varint(&r);
+        *counter_at(&run->counts, i) = get_varint(&r);
     for (uint64_t n = get_varint(&r); n && !r.bad; n--)
         last = get_pane(run, &r, last);
     for (uint64_t n = get_varint(&r); n && !r.bad; n--) {
-        struct held_message m = get_held(run, &r);
+        struct held_message m = get_message(run, &r);
 
         panes_add_waiting(&run->panes, &m);
     }

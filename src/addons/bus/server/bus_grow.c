@@ -81,7 +81,7 @@ static int write_chunks(struct bus_link *b, FILE *file)
         int r = nats_next(b->nats, &f, clock_now_us() + GROW_WAIT_US);
 
         if (r)
-            return bus_failed(b, r);
+            return bus_report_error(b, r);
         if (f.payload.len && fwrite(f.payload.data, 1, f.payload.len, file) != f.payload.len)
             return kith_failed("cannot write the snapshot: %s", strerror(errno));
         if (!f.payload.len)
@@ -90,7 +90,7 @@ static int write_chunks(struct bus_link *b, FILE *file)
                        : kith_failed("cannot write the snapshot: %s", strerror(errno));
         r = nats_reply_empty(b->nats, &f, clock_now_us() + GROW_WAIT_US);
         if (r)
-            return bus_failed(b, r);
+            return bus_report_error(b, r);
     }
 }
 
@@ -107,9 +107,9 @@ static int fetch_snapshot(struct grow *g, const char *name, FILE *file)
         return status;
     snprintf(chunks, sizeof(chunks), "_CHUNKS.%s", ulid_text(&id).s);
     nats_subscribe(other.nats, chunks, "");
-    int r = nats_flush(other.nats, other.until_us);
+    int r = nats_flush(other.nats, other.deadline_us);
 
-    status = r ? bus_failed(&other, r)
+    status = r ? bus_report_error(&other, r)
                : bus_api_do(
                      &g->bus, "STREAM.SNAPSHOT", name,
                      json_pack("{s:s, s:i}", "deliver_subject", chunks, "chunk_size", GROW_CHUNK));
@@ -270,7 +270,7 @@ static struct bytes add_cluster_section(struct bytes conf, struct arena *mem)
 
 /* If the service is Kith's unmodified one for one server, replaces it with that for three, so that Kith keeps
  * managing it. */
-static bool replace_own(struct service_spec *spec)
+static bool replace_default_spec(struct service_spec *spec)
 {
     struct service_spec own;
 
@@ -285,7 +285,7 @@ static bool replace_own(struct service_spec *spec)
 }
 
 /* Extends a customized service to three servers, keeping its changes. */
-static void extend_custom(struct service_spec *spec, struct arena *mem)
+static void extend_custom_spec(struct service_spec *spec, struct arena *mem)
 {
     struct file_spec *files = arena_array(mem, spec->files_n, sizeof(*files));
 
@@ -314,14 +314,14 @@ static int convert_service(struct grow *g)
         return status ? status : kith_failed("there is no service " BUS_SERVICE);
     struct service_spec spec = *all->services[0].spec;
 
-    if (!replace_own(&spec))
-        extend_custom(&spec, &mem);
+    if (!replace_default_spec(&spec))
+        extend_custom_spec(&spec, &mem);
     struct apply request = {.id = connection_new_id(), .specs = &spec, .specs_n = 1};
 
     if (connection_request(g->conn, WIRE_APPLY, &request, WIRE_CHANGED, &status))
-        status = wait_for_services(g->conn,
-                                   &(struct wait){.names = &name, .names_n = 1, .version = true},
-                                   clock_now_us() + GROW_START_MS * KITH_MS);
+        status = wait_for_services(
+            g->conn, &(struct wait){.names = &name, .names_n = 1, .fail_on_rollback = true},
+            clock_now_us() + GROW_START_MS * KITH_MS);
     arena_deinit(&mem);
     return status;
 }
@@ -395,8 +395,8 @@ static int end_growth(struct grow *g, int status)
 
 static int run_growth(struct grow *g)
 {
-    int made = file_make_directory(g->directory, 0700);
-    int status = made ? grow_file_error("make", g->directory, -made) : check_hosts(g);
+    int err = file_make_directory(g->directory, 0700);
+    int status = err ? grow_file_error("make", g->directory, -err) : check_hosts(g);
 
     if (status == KITH_DONE)
         status = bus_open(&g->bus, g->conn);

@@ -39,7 +39,7 @@ static int lock_directory(const char *dir)
 }
 
 /* The run's id is stored in the directory, so that a copy on another host can resume the run. */
-static int find_id(struct buf *ret, struct grow *g)
+static int load_or_create_id(struct buf *ret, struct grow *g)
 {
     struct buf path = {0};
     int r = file_read(ret, grow_path(&path, g, ID_FILE), ID_MAX);
@@ -99,7 +99,7 @@ int grow_claim(struct grow *g)
     int status = lock_directory(g->directory);
 
     if (status == KITH_DONE)
-        status = find_id(&id, g);
+        status = load_or_create_id(&id, g);
     if (status == KITH_DONE)
         status = write_key(g, buf_bytes(&id));
     for (size_t i = 0; status == KITH_DONE && i < sizeof(signals) / sizeof(*signals); i++) {

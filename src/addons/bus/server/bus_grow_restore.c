@@ -59,7 +59,7 @@ static int send_chunks(struct grow *g, const char *to, FILE *file)
             &f, clock_now_us() + GROW_WAIT_US);
 
         if (r)
-            return bus_failed(&g->bus, r);
+            return bus_report_error(&g->bus, r);
         if (f.payload.len && memmem(f.payload.data, f.payload.len, "\"error\"", 7))
             return kith_failed("it is refused: " BYTES_FMT, BYTES_ARG(f.payload));
     } while (len);
@@ -94,7 +94,7 @@ static json_t *begin_restore(struct grow *g, const char *name, json_t *config)
 
         if (begun || !refusal.code)
             return begun;
-        if (!strstr(refusal.text, "already in use") || clock_now_us() >= g->bus.until_us) {
+        if (!strstr(refusal.text, "already in use") || clock_now_us() >= g->bus.deadline_us) {
             kith_failed("%s cannot be restored: %s", name, refusal.text);
             return NULL;
         }
@@ -167,7 +167,7 @@ static int wait_for_replicas(struct grow *g, const char *name)
         /* At first, only the restoring server knows the stream. */
         if (!info && refusal.code != 404)
             return refusal.code ? kith_failed("%s: %s", name, refusal.text) : KITH_FAILED;
-        if (clock_now_us() >= g->bus.until_us)
+        if (clock_now_us() >= g->bus.deadline_us)
             return kith_failed(
                 "%s is restored, but not on all three servers yet: its copy stays in %s", name,
                 g->directory);
@@ -220,8 +220,8 @@ static int finish_restore(struct grow *g, const char *name)
 }
 
 /* Calls `act` for each stream that has a file with this suffix in the directory, and counts them. */
-static int for_saved(struct grow *g, const char *suffix,
-                     int (*act)(struct grow *g, const char *name), unsigned *ret_n)
+static int for_each_saved(struct grow *g, const char *suffix,
+                          int (*act)(struct grow *g, const char *name), unsigned *ret_n)
 {
     DIR *dir = opendir(g->directory);
     struct dirent *e;
@@ -236,7 +236,7 @@ static int for_saved(struct grow *g, const char *suffix,
             continue;
         *end = 0;
         /* New servers elect their leaders one after another. */
-        g->bus.until_us = clock_now_us() + GROW_START_MS * KITH_MS;
+        g->bus.deadline_us = clock_now_us() + GROW_START_MS * KITH_MS;
         status = act(g, e->d_name);
         ++*ret_n;
     }
@@ -284,7 +284,7 @@ static int restore_delayed(struct grow *g)
     bool saved = access(grow_path(&path, g, BUS_LATER, "snapshot"), F_OK) == 0;
 
     buf_deinit(&path);
-    g->bus.until_us = clock_now_us() + GROW_START_MS * KITH_MS;
+    g->bus.deadline_us = clock_now_us() + GROW_START_MS * KITH_MS;
     return saved ? restore_stream(g, BUS_LATER) : KITH_DONE;
 }
 
@@ -295,9 +295,9 @@ int grow_restore(struct grow *g)
     int status = restore_delayed(g);
 
     if (status == KITH_DONE)
-        status = for_saved(g, ".snapshot", restore_stream, &n);
+        status = for_each_saved(g, ".snapshot", restore_stream, &n);
     if (status == KITH_DONE)
-        status = for_saved(g, ".restored", finish_restore, &n);
+        status = for_each_saved(g, ".restored", finish_restore, &n);
     if (status == KITH_DONE)
         kith_progress("the message bus has three servers; %u streams were restored", n);
     return status;

@@ -14,11 +14,11 @@ struct bytes bus_growing_read(struct connection *conn)
 
     if (getenv("KITH_MESSAGES")) /* There is no daemon to query. */
         return (struct bytes){0};
-    struct conn_result a = connection_try(
+    struct conn_result res = connection_try(
         conn, WIRE_CHANGE_KEYS, &(struct change_keys){.ops = &op, .ops_n = 1}, TIMEOUT_MS);
-    const struct keys_changed *response = a.response;
+    const struct keys_changed *response = res.response;
 
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_KEYS_CHANGED && response->results_n
+    return res.result == KITH_CLIENT_OK && res.kind == WIRE_KEYS_CHANGED && response->results_n
                ? response->results[0].value
                : (struct bytes){0};
 }

@@ -68,7 +68,7 @@ static json_t *get_page(const char *host, const char *port, const char *path)
                     send(fd, request.data, request.len, MSG_NOSIGNAL) == (ssize_t)request.len &&
                     read_response(&response, fd);
     const char *body = complete ? strstr(buf_cstr(&response), "\r\n\r\n") : NULL;
-    json_t *page = body ? bus_metrics_page(body) : NULL;
+    json_t *page = body ? bus_metrics_parse_page(body) : NULL;
 
     if (fd >= 0)
         close(fd);
@@ -92,7 +92,7 @@ static struct nats *open_server(const char *host, const json_t *varz, kith_time 
         ret = nats_open(&(struct nats_config){.servers = &address,
                                               .servers_n = 1,
                                               .key = buf_bytes(&key),
-                                              .authority = buf_bytes(&authority),
+                                              .ca_pem = buf_bytes(&authority),
                                               .name = bytes_str(BUS_SERVICE)},
                         until_us, &why);
     keys_wipe(key.data, key.len);
@@ -124,17 +124,17 @@ static void on_reply(void *arg, size_t i, const struct nats_frame *response)
 
 /* Queries the values that the monitoring pages lack. Makes no connection while queues are empty and the dead letters
  * are unchanged. */
-static void query_jetstream(struct bus_metrics *f, const char *host, json_t *jsz,
+static void query_jetstream(struct bus_metrics *metrics, const char *host, json_t *jsz,
                             const json_t *varz, struct arena *mem)
 {
-    struct jetstream_queries q = {.metrics = f};
+    struct jetstream_queries q = {.metrics = metrics};
     struct nats_message requests[BUS_METRICS_WORKERS + 1];
     kith_time until_us = clock_now_us() + REQUEST_MS * KITH_MS;
-    size_t count = q.workers_n = bus_metrics_need_inflight(q.workers, jsz, varz, mem);
+    size_t count = q.workers_n = bus_metrics_list_remote(q.workers, jsz, varz, mem);
 
     for (size_t i = 0; i < count; i++)
         requests[i] = (struct nats_message){.subject = bytes_str(q.workers[i].subject)};
-    if (bus_metrics_need_dead_count(f, jsz))
+    if (bus_metrics_need_dead_count(metrics, jsz))
         requests[count++] =
             (struct nats_message){.subject = bytes_str("$JS.API.STREAM.INFO." BUS_DEAD),
                                   .payload = bytes_str("{\"subjects_filter\": \">\"}")};
@@ -161,7 +161,7 @@ static void write_sample(const struct history_values *sample)
     buf_deinit(&out);
 }
 
-static void sample_server(struct bus_metrics *f, const char *host, const char *port)
+static void sample_server(struct bus_metrics *metrics, const char *host, const char *port)
 {
     struct arena mem = {0};
     json_t *jsz = get_page(host, port, BUS_METRICS_JSZ);
@@ -169,8 +169,8 @@ static void sample_server(struct bus_metrics *f, const char *host, const char *p
     json_t *varz = jsz ? get_page(host, port, BUS_METRICS_VARZ) : NULL;
 
     if (varz) {
-        query_jetstream(f, host, jsz, varz, &mem);
-        struct history_values sample = bus_metrics_sample(f, jsz, varz, now_us, &mem);
+        query_jetstream(metrics, host, jsz, varz, &mem);
+        struct history_values sample = bus_metrics_sample(metrics, jsz, varz, now_us, &mem);
 
         sample.from_ms = clock_wall_us() / KITH_MS;
         write_sample(&sample);
@@ -182,10 +182,10 @@ static void sample_server(struct bus_metrics *f, const char *host, const char *p
 
 void bus_meter_run(const char *host, const char *port, int pidfd)
 {
-    struct bus_metrics f = {0};
+    struct bus_metrics metrics = {0};
     struct pollfd server = {.fd = pidfd, .events = POLLIN};
 
     while (poll(&server, 1, (int)(STEP_MS - (clock_wall_us() / KITH_MS + AHEAD_MS) % STEP_MS)) <= 0)
-        sample_server(&f, host, port);
-    bus_metrics_deinit(&f);
+        sample_server(&metrics, host, port);
+    bus_metrics_deinit(&metrics);
 }

@@ -9,12 +9,12 @@
 #include <string.h>
 
 #define NAME_MAX_BYTES 200    /* Keeps series names within the history's limit. */
-#define ONE            1000u  /* counts are in thousandths */
+#define COUNT_SCALE    1000u  /* counts are in thousandths */
 #define EXACT_MAX      0x1p53 /* Integers up to this are exact in a double. */
 #define ACK_PENDING    "num_ack_pending"
 #define DEAD_PREFIX    "dead."
 
-static json_int_t number_in(const json_t *object, const char *name)
+static json_int_t int_field(const json_t *object, const char *name)
 {
     double value = json_number_value(json_object_get(object, name));
 
@@ -22,16 +22,16 @@ static json_int_t number_in(const json_t *object, const char *name)
 }
 
 /* Servers write "no limit" as 2^64 - 1, for which jansson would refuse the whole page if it read integers. */
-json_t *bus_metrics_page(const char *text)
+json_t *bus_metrics_parse_page(const char *text)
 {
     return json_loads(text, JSON_DECODE_INT_AS_REAL, NULL);
 }
 
-void bus_metrics_deinit(struct bus_metrics *f)
+void bus_metrics_deinit(struct bus_metrics *m)
 {
-    json_decref(f->stored);
-    json_decref(f->dead);
-    *f = (struct bus_metrics){0};
+    json_decref(m->last_seqs);
+    json_decref(m->dead);
+    *m = (struct bus_metrics){0};
 }
 
 /* ---- selecting streams ---- */
@@ -71,7 +71,7 @@ static const json_t *details_of(const json_t *jsz)
     return NULL;
 }
 
-static struct stream *streams_of(const json_t *jsz, size_t *ret_n, struct arena *mem)
+static struct stream *list_streams(const json_t *jsz, size_t *ret_n, struct arena *mem)
 {
     const json_t *details = details_of(jsz), *detail;
     struct stream *all = arena_array(mem, json_array_size(details) + 1, sizeof(*all));
@@ -103,45 +103,45 @@ static bool has_leader(const struct stream *s)
 
 /* ---- dead letters ---- */
 
-bool bus_metrics_need_dead_count(struct bus_metrics *f, const json_t *jsz)
+bool bus_metrics_need_dead_count(struct bus_metrics *m, const json_t *jsz)
 {
     struct arena mem = {0};
     size_t n;
-    const struct stream *first = streams_of(jsz, &n, &mem);
+    const struct stream *first = list_streams(jsz, &n, &mem);
     const json_t *state = n && first->kind == STREAM_DEAD ? first->state : NULL;
-    json_int_t messages = number_in(state, "messages"), last = number_in(state, "last_seq");
+    json_int_t messages = int_field(state, "messages"), last = int_field(state, "last_seq");
 
     arena_deinit(&mem);
-    if (!f->dead || messages != f->dead_messages || last != f->dead_last) {
-        json_decref(f->dead);
-        f->dead = messages ? NULL : json_object();
+    if (!m->dead || messages != m->dead_messages || last != m->dead_last) {
+        json_decref(m->dead);
+        m->dead = messages ? NULL : json_object();
     }
-    f->dead_messages = messages;
-    f->dead_last = last;
-    return !f->dead;
+    m->dead_messages = messages;
+    m->dead_last = last;
+    return !m->dead;
 }
 
 /* Subjects are dead.STREAM.CONSUMER.SUBJECT. If the server truncates the list, the counts stay unknown. */
-void bus_metrics_count_dead(struct bus_metrics *f, const json_t *info)
+void bus_metrics_count_dead(struct bus_metrics *m, const json_t *info)
 {
     const json_t *state = json_object_get(info, "state"), *count;
     json_t *subjects = json_object_get(state, "subjects");
     const char *subject;
 
-    json_decref(f->dead);
-    f->dead = NULL;
-    if (!state || (json_int_t)json_object_size(subjects) < number_in(state, "num_subjects"))
+    json_decref(m->dead);
+    m->dead = NULL;
+    if (!state || (json_int_t)json_object_size(subjects) < int_field(state, "num_subjects"))
         return;
-    f->dead = json_object();
+    m->dead = json_object();
     json_object_foreach(subjects, subject, count)
     {
         if (strncmp(subject, DEAD_PREFIX, strlen(DEAD_PREFIX)) != 0)
             continue;
         const char *name = subject + strlen(DEAD_PREFIX);
         size_t len = strcspn(name, ".");
-        json_int_t before = json_integer_value(json_object_getn(f->dead, name, len));
+        json_int_t before = json_integer_value(json_object_getn(m->dead, name, len));
 
-        json_object_setn_new(f->dead, name, len, json_integer(before + json_integer_value(count)));
+        json_object_setn_new(m->dead, name, len, json_integer(before + json_integer_value(count)));
     }
 }
 
@@ -155,15 +155,15 @@ static bool is_led_elsewhere(const json_t *consumer, const json_t *varz)
            !json_equal(json_object_get(cluster, "leader"), json_object_get(varz, "server_name"));
 }
 
-size_t bus_metrics_need_inflight(struct bus_workers *ret, json_t *jsz, const json_t *varz,
-                                 struct arena *mem)
+size_t bus_metrics_list_remote(struct bus_workers *ret, json_t *jsz, const json_t *varz,
+                               struct arena *mem)
 {
     size_t n, i, count = 0;
-    const struct stream *all = streams_of(jsz, &n, mem);
+    const struct stream *all = list_streams(jsz, &n, mem);
     json_t *consumer;
 
     for (const struct stream *s = all; s < all + n && s < all + BUS_SERIES_STREAMS; s++) {
-        if (s->kind != STREAM_QUEUE || !number_in(s->state, "messages") || !has_leader(s))
+        if (s->kind != STREAM_QUEUE || !int_field(s->state, "messages") || !has_leader(s))
             continue;
         json_array_foreach(json_object_get(s->detail, "consumer_detail"), i, consumer)
         {
@@ -195,33 +195,34 @@ struct sample {
 };
 
 /* Adds a metric (a `figure`, in wire types). The history stores the value plus 1, and 0 for unknown. */
-static void add_series(struct sample *w, const char *series, enum figure_unit unit, uint64_t value)
+static void add_series(struct sample *out, const char *series, enum figure_unit unit,
+                       uint64_t value)
 {
-    uint64_t *kept = arena_alloc(w->mem, sizeof(*kept));
+    uint64_t *kept = arena_alloc(out->mem, sizeof(*kept));
 
     *kept = value == METRIC_UNKNOWN ? 0 : value + 1;
-    w->series[w->count++] = (struct history_values_series){
+    out->series[out->count++] = (struct history_values_series){
         .series = bytes_str(series), .unit = unit, .values = kept, .values_n = 1};
 }
 
-static void add_stream_series(struct sample *w, const struct stream *s, const char *metric,
+static void add_stream_series(struct sample *out, const struct stream *s, const char *metric,
                               enum figure_unit unit, uint64_t value)
 {
-    add_series(w,
-               arena_printf(w->mem, "%s/%s/%s", s->kind == STREAM_QUEUE ? "queue" : "stream",
+    add_series(out,
+               arena_printf(out->mem, "%s/%s/%s", s->kind == STREAM_QUEUE ? "queue" : "stream",
                             s->name, metric),
                unit, has_leader(s) ? value : METRIC_UNKNOWN);
 }
 
-static uint64_t count_in(const json_t *object, const char *name)
+static uint64_t scaled_count(const json_t *object, const char *name)
 {
-    return ONE * (uint64_t)number_in(object, name);
+    return COUNT_SCALE * (uint64_t)int_field(object, name);
 }
 
 /* Every message of a queue that is not in flight counts as waiting, even without a consumer. */
-static void add_queue_metrics(struct sample *w, const struct stream *s)
+static void add_queue_metrics(struct sample *out, const struct stream *s)
 {
-    uint64_t messages = count_in(s->state, "messages"), in_flight = 0;
+    uint64_t messages = scaled_count(s->state, "messages"), in_flight = 0;
     bool known = true;
     const json_t *consumer;
     size_t i;
@@ -229,71 +230,74 @@ static void add_queue_metrics(struct sample *w, const struct stream *s)
     json_array_foreach(json_object_get(s->detail, "consumer_detail"), i, consumer)
     {
         known = known && json_object_get(consumer, ACK_PENDING);
-        in_flight += count_in(consumer, ACK_PENDING);
+        in_flight += scaled_count(consumer, ACK_PENDING);
     }
     if (in_flight > messages) /* The two counts are not read atomically. */
         in_flight = messages;
-    add_stream_series(w, s, "waiting", FIGURE_UNIT_COUNT,
+    add_stream_series(out, s, "waiting", FIGURE_UNIT_COUNT,
                       known ? messages - in_flight : METRIC_UNKNOWN);
-    add_stream_series(w, s, "taken", FIGURE_UNIT_COUNT, known ? in_flight : METRIC_UNKNOWN);
+    add_stream_series(out, s, "taken", FIGURE_UNIT_COUNT, known ? in_flight : METRIC_UNKNOWN);
 }
 
 /* Unknown for a new or recreated stream. */
-static uint64_t rate_in(const struct bus_metrics *f, const struct stream *s, kith_time now_us)
+static uint64_t inbound_rate(const struct bus_metrics *m, const struct stream *s, kith_time now_us)
 {
-    const json_t *before = json_object_get(f->stored, s->name);
-    json_int_t more = number_in(s->state, "last_seq") - json_integer_value(before);
-    kith_time since_ms = (now_us - f->at_us) / KITH_MS;
+    const json_t *before = json_object_get(m->last_seqs, s->name);
+    json_int_t more = int_field(s->state, "last_seq") - json_integer_value(before);
+    kith_time since_ms = (now_us - m->at_us) / KITH_MS;
 
-    return before && more >= 0 && since_ms > 0 ? (uint64_t)more * ONE * 1000 / (uint64_t)since_ms
-                                               : METRIC_UNKNOWN;
+    return before && more >= 0 && since_ms > 0
+               ? (uint64_t)more * COUNT_SCALE * 1000 / (uint64_t)since_ms
+               : METRIC_UNKNOWN;
 }
 
-static void add_stream_metrics(struct sample *w, const struct bus_metrics *f,
+static void add_stream_metrics(struct sample *out, const struct bus_metrics *m,
                                const struct stream *s, kith_time now_us)
 {
     if (s->kind == STREAM_QUEUE)
-        add_queue_metrics(w, s);
+        add_queue_metrics(out, s);
     else
-        add_stream_series(w, s, "messages", FIGURE_UNIT_COUNT, count_in(s->state, "messages"));
+        add_stream_series(out, s, "messages", FIGURE_UNIT_COUNT,
+                          scaled_count(s->state, "messages"));
     if (s->kind != STREAM_DEAD)
-        add_stream_series(w, s, "dead", FIGURE_UNIT_COUNT,
-                          f->dead ? count_in(f->dead, s->name) : METRIC_UNKNOWN);
-    add_stream_series(w, s, "bytes", FIGURE_UNIT_BYTES, (uint64_t)number_in(s->state, "bytes"));
-    add_stream_series(w, s, "in", FIGURE_UNIT_PER_SECOND, rate_in(f, s, now_us));
+        add_stream_series(out, s, "dead", FIGURE_UNIT_COUNT,
+                          m->dead ? scaled_count(m->dead, s->name) : METRIC_UNKNOWN);
+    add_stream_series(out, s, "bytes", FIGURE_UNIT_BYTES, (uint64_t)int_field(s->state, "bytes"));
+    add_stream_series(out, s, "in", FIGURE_UNIT_PER_SECOND, inbound_rate(m, s, now_us));
 }
 
-static void add_server_metrics(struct sample *w, const json_t *jsz, const json_t *varz,
+static void add_server_metrics(struct sample *out, const json_t *jsz, const json_t *varz,
                                size_t omitted)
 {
-    uint64_t used = (uint64_t)number_in(jsz, "storage");
-    uint64_t limit = (uint64_t)number_in(json_object_get(jsz, "config"), "max_storage");
+    uint64_t used = (uint64_t)int_field(jsz, "storage");
+    uint64_t limit = (uint64_t)int_field(json_object_get(jsz, "config"), "max_storage");
 
-    add_series(w, "connections", FIGURE_UNIT_COUNT,
-               varz ? count_in(varz, "connections") : METRIC_UNKNOWN);
-    add_series(w, "store", FIGURE_UNIT_BYTES, jsz ? used : METRIC_UNKNOWN);
-    add_series(w, "store_used", FIGURE_UNIT_PERCENT,
-               limit ? used * 100 * ONE / limit : METRIC_UNKNOWN);
-    add_series(w, "left_out", FIGURE_UNIT_COUNT, jsz ? ONE * omitted : METRIC_UNKNOWN);
+    add_series(out, "connections", FIGURE_UNIT_COUNT,
+               varz ? scaled_count(varz, "connections") : METRIC_UNKNOWN);
+    add_series(out, "store", FIGURE_UNIT_BYTES, jsz ? used : METRIC_UNKNOWN);
+    add_series(out, "store_used", FIGURE_UNIT_PERCENT,
+               limit ? used * 100 * COUNT_SCALE / limit : METRIC_UNKNOWN);
+    add_series(out, "left_out", FIGURE_UNIT_COUNT, jsz ? COUNT_SCALE * omitted : METRIC_UNKNOWN);
 }
 
-struct history_values bus_metrics_sample(struct bus_metrics *f, const json_t *jsz,
+struct history_values bus_metrics_sample(struct bus_metrics *m, const json_t *jsz,
                                          const json_t *varz, kith_time now_us, struct arena *mem)
 {
-    struct sample w = {.series = arena_array(mem, BUS_SERIES_MAX, sizeof(*w.series)), .mem = mem};
+    struct sample out = {.series = arena_array(mem, BUS_SERIES_MAX, sizeof(*out.series)),
+                         .mem = mem};
     json_t *stored = json_object();
     size_t n;
-    const struct stream *all = streams_of(jsz, &n, mem);
+    const struct stream *all = list_streams(jsz, &n, mem);
     size_t kept = n < BUS_SERIES_STREAMS ? n : BUS_SERIES_STREAMS;
 
-    add_server_metrics(&w, jsz, varz, n - kept);
+    add_server_metrics(&out, jsz, varz, n - kept);
     for (const struct stream *s = all; s < all + kept; s++) {
-        add_stream_metrics(&w, f, s, now_us);
+        add_stream_metrics(&out, m, s, now_us);
         if (has_leader(s)) /* Otherwise catching up would count as new messages. */
-            json_object_set_new(stored, s->name, json_integer(number_in(s->state, "last_seq")));
+            json_object_set_new(stored, s->name, json_integer(int_field(s->state, "last_seq")));
     }
-    json_decref(f->stored);
-    f->stored = stored;
-    f->at_us = now_us;
-    return (struct history_values){.steps = 1, .series = w.series, .series_n = w.count};
+    json_decref(m->last_seqs);
+    m->last_seqs = stored;
+    m->at_us = now_us;
+    return (struct history_values){.steps = 1, .series = out.series, .series_n = out.count};
 }

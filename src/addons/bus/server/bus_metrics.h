@@ -18,22 +18,22 @@
 #define BUS_METRICS_JSZ  "/jsz?consumers=true&config=true"
 #define BUS_METRICS_VARZ "/varz"
 
-struct bus_metrics { /* A zeroed struct is valid. */
-    json_t *stored;  /* Each stream's last sequence number at the last sample. */
-    kith_time at_us; /* Time of the last sample. */
-    json_t *dead;    /* Each stream's number of dead letters; NULL if unknown. */
+struct bus_metrics {   /* A zeroed struct is valid. */
+    json_t *last_seqs; /* Each stream's last sequence number at the last sample. */
+    kith_time at_us;   /* Time of the last sample. */
+    json_t *dead;      /* Each stream's number of dead letters; NULL if unknown. */
     json_int_t dead_messages, dead_last; /* The state of BUS_DEAD that `dead` refers to. */
 };
 
-void bus_metrics_deinit(struct bus_metrics *f);
+void bus_metrics_deinit(struct bus_metrics *m);
 
 /* Parses a monitoring page. Returns a new reference, or NULL if it is not JSON. */
-json_t *bus_metrics_page(const char *text);
+json_t *bus_metrics_parse_page(const char *text);
 
 /* Whether the dead letters must be recounted by stream, which the monitoring pages do not do. */
-bool bus_metrics_need_dead_count(struct bus_metrics *f, const json_t *jsz);
+bool bus_metrics_need_dead_count(struct bus_metrics *m, const json_t *jsz);
 /* `info` is the STREAM.INFO of BUS_DEAD with all subjects, or NULL if the request failed. */
-void bus_metrics_count_dead(struct bus_metrics *f, const json_t *info);
+void bus_metrics_count_dead(struct bus_metrics *m, const json_t *info);
 
 /* Consumers queried per sample. Queues with further consumers have gaps. */
 #define BUS_METRICS_WORKERS 256u
@@ -46,14 +46,14 @@ struct bus_workers {     /* A consumer of a non-empty queue, led by another serv
 /* nats-server 2.9 knows the in-flight counts only of consumers that it leads. Removes the other counts from `jsz`,
  * which leaves gaps unless bus_metrics_set_inflight() fills them in. Lists those consumers in `ret`, which must hold
  * BUS_METRICS_WORKERS, and returns their number. Subjects are in mem. */
-size_t bus_metrics_need_inflight(struct bus_workers *ret, json_t *jsz, const json_t *varz,
-                                 struct arena *mem);
+size_t bus_metrics_list_remote(struct bus_workers *ret, json_t *jsz, const json_t *varz,
+                               struct arena *mem);
 /* `info` is NULL if the request failed. */
 void bus_metrics_set_inflight(const struct bus_workers *w, const json_t *info);
 
 /* Builds a sample in mem, without from_ms. `jsz` and `varz` are the monitoring pages, or NULL. `now_us` is
  * monotonic. */
-struct history_values bus_metrics_sample(struct bus_metrics *f, const json_t *jsz,
+struct history_values bus_metrics_sample(struct bus_metrics *m, const json_t *jsz,
                                          const json_t *varz, kith_time now_us, struct arena *mem);
 
 #endif

@@ -67,10 +67,10 @@ static unsigned port_of(int fd)
 static void set_timeouts(int fd, unsigned port)
 {
     if (port != PORT_BUS_MQTT && port != PORT_BUS_WEBSOCKET)
-        nats_socket_prepare(fd, NATS_SILENT_S);
+        nats_socket_set_options(fd, NATS_SILENT_S);
 }
 
-static void hang_up(int fd, unsigned port)
+static void shut_down_connection(int fd, unsigned port)
 {
     int listens = 1;
     socklen_t size = sizeof(listens);
@@ -81,7 +81,7 @@ static void hang_up(int fd, unsigned port)
 }
 
 /* Calls `act` for each IP socket of the server. Returns 0 or an errno value. */
-static int for_sockets(const struct server *s, void (*act)(int fd, unsigned port))
+static int for_each_socket(const struct server *s, void (*act)(int fd, unsigned port))
 {
     char path[48];
     int error = 0;
@@ -154,7 +154,7 @@ static void run_watchdog(const struct server *s)
                 "kith: the server hangs: its connections are closed, so that clients and the "
                 "other servers continue without it");
         if (hung || step % SCAN_STEPS == 0)
-            error = for_sockets(s, hung ? hang_up : set_timeouts);
+            error = for_each_socket(s, hung ? shut_down_connection : set_timeouts);
         was_hung = hung;
     }
     if (error && !has_ended(s, STEP_MS))
@@ -197,7 +197,7 @@ int bus_watch(const char *address, char *const *argv)
 {
     struct server s;
 
-    if (!nats_socket_address(bytes_str(address), s.host, sizeof(s.host), &s.port))
+    if (!nats_socket_parse_address(bytes_str(address), s.host, sizeof(s.host), &s.port))
         return kith_usage_error("%s is not ADDR:PORT", address);
     fork_watchdog(&s);
     if (fork_helper(&s, run_meter) < 0)

@@ -23,14 +23,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define FROM_KITH "Kith-Topic"
-#define PATTERNS  (BUS_SPEC_SUBSCRIBE_MAX_ITEMS / 2) /* Each pattern may need two subjects. */
-#define LEASE_MS  10000
-#define RENEW_US  (3 * KITH_SEC)
-#define FLUSH_US  (10 * KITH_SEC)
-#define BATCH_MAX PUBLISH_PAYLOADS_MAX_ITEMS
-#define BYTES_MAX (1u << 20) /* Payload bytes per request to the daemon. */
-#define QUIET_US  (60 * KITH_SEC)
+#define FROM_KITH       "Kith-Topic"
+#define PATTERNS        (BUS_SPEC_SUBSCRIBE_MAX_ITEMS / 2) /* Each pattern may need two subjects. */
+#define LEASE_MS        10000
+#define RENEW_US        (3 * KITH_SEC)
+#define FLUSH_US        (10 * KITH_SEC)
+#define BATCH_MAX       PUBLISH_PAYLOADS_MAX_ITEMS
+#define BYTES_MAX       (1u << 20) /* Payload bytes per request to the daemon. */
+#define LOG_INTERVAL_US (60 * KITH_SEC)
 
 #define TEXT(s)                                                                                    \
     {                                                                                              \
@@ -50,7 +50,7 @@ static int read_patterns(struct connection *conn, struct bus_topics topics,
     for (uint32_t i = 0; status == KITH_DONE && i < topics.count; i++) {
         const char *word = topics.patterns[i];
 
-        if (!subject_of_pattern(&subject, bytes_str(word))) {
+        if (!subject_from_pattern(&subject, bytes_str(word))) {
             status =
                 kith_usage_error("%s does not map to subjects of the message bus; start with a "
                                  "word, and use # only at the end: deploy.#",
@@ -102,15 +102,15 @@ int bus_topics_join(struct connection *conn, struct bus_topics topics)
 
 int bus_connect_local_daemon(struct connection *conn)
 {
-    struct conn_result a = connection_try(conn, WIRE_PING, &(struct ping){0}, CONN_TIMEOUT_MS);
+    struct conn_result res = connection_try(conn, WIRE_PING, &(struct ping){0}, CONN_TIMEOUT_MS);
 
-    return a.result == KITH_CLIENT_OK ? KITH_DONE
-                                      : kith_failed("%s", kith_client_why(conn->client));
+    return res.result == KITH_CLIENT_OK ? KITH_DONE
+                                        : kith_failed("%s", kith_client_why(conn->client));
 }
 
 int bus_drop_root(const char *service)
 {
-    uint32_t id = own_user_builtin(bytes_str(service));
+    uint32_t id = own_user_builtin_id(bytes_str(service));
 
     if (geteuid() == 0 &&
         (setgroups(0, NULL) || setgid(id) || setuid(id) || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)))
@@ -125,7 +125,7 @@ static void log_dropped(const struct bytes *name, const char *why)
 
     if (clock_now_us() < next_us)
         return;
-    next_us = clock_now_us() + QUIET_US;
+    next_us = clock_now_us() + LOG_INTERVAL_US;
     kith_progress(BYTES_FMT " is not forwarded: %s", BYTES_ARG(*name), why);
 }
 
@@ -139,7 +139,7 @@ static void forward_message(struct bus_link *b, const struct topic_delivery *d)
         buf_byte(&subject, d->topic.data[i] == '/' ? '.' : d->topic.data[i]);
     buf_printf(&headers, FROM_KITH ": " BYTES_FMT "\r\n", BYTES_ARG(d->origin_name));
     bus_trace_write(&headers, traceparent_of(&d->trace));
-    if (subject_ok(buf_bytes(&subject)))
+    if (subject_is_valid(buf_bytes(&subject)))
         nats_post(b->nats,
                   (struct nats_message){.subject = buf_bytes(&subject),
                                         .headers = buf_bytes(&headers),
@@ -154,14 +154,14 @@ static void forward_message(struct bus_link *b, const struct topic_delivery *d)
 /* Forwards the daemon's messages, and acknowledges their running total with `taken`. Returns false if a connection
  * is lost. */
 static bool on_daemon_frame(struct connection *conn, struct bus_link *b,
-                            const struct conn_result *a, uint64_t *taken)
+                            const struct conn_result *res, uint64_t *taken)
 {
     struct nats_frame f;
 
-    if (a->result != KITH_CLIENT_OK && a->result != KITH_CLIENT_TIMEOUT)
+    if (res->result != KITH_CLIENT_OK && res->result != KITH_CLIENT_TIMEOUT)
         return false;
-    if (a->result == KITH_CLIENT_OK && a->kind == WIRE_DELIVERY) {
-        const struct delivery *d = a->response;
+    if (res->result == KITH_CLIENT_OK && res->kind == WIRE_DELIVERY) {
+        const struct delivery *d = res->response;
 
         for (uint32_t i = 0; i < d->messages_n; i++)
             forward_message(b, &d->messages[i]);
@@ -196,9 +196,9 @@ static int forward_to_bus(struct connection *conn, struct bus_topics topics, str
     if (!response->for_bus)
         return kith_failed("the daemon of this host is too old: messages would loop");
     for (;;) {
-        struct conn_result a = connection_receive(conn, renew_us);
+        struct conn_result res = connection_receive(conn, renew_us);
 
-        if (!on_daemon_frame(conn, b, &a, &taken))
+        if (!on_daemon_frame(conn, b, &res, &taken))
             return kith_failed("a connection was lost");
         arena_reset(conn->mem);
         if (clock_now_us() < renew_us)
@@ -221,27 +221,28 @@ struct inbound_batch { /* Messages of one topic and trace, for one request to th
     size_t bytes;
 };
 
-static int flush_inbound(struct inbound_batch *w)
+static int flush_inbound(struct inbound_batch *batch)
 {
-    struct publish request = {.topic = w->topic,
-                              .payloads = w->payloads,
-                              .payloads_n = w->n,
+    struct publish request = {.topic = batch->topic,
+                              .payloads = batch->payloads,
+                              .payloads_n = batch->n,
                               .bus = true,
-                              .trace = w->trace};
+                              .trace = batch->trace};
     int status = KITH_DONE;
     const struct published *response =
-        w->n ? connection_request(w->conn, WIRE_PUBLISH, &request, WIRE_PUBLISHED, &status) : NULL;
+        batch->n ? connection_request(batch->conn, WIRE_PUBLISH, &request, WIRE_PUBLISHED, &status)
+                 : NULL;
 
     if (response && response->dropped)
-        log_dropped(&w->topic, "this host exceeded its publish rate limit");
-    w->n = 0;
-    w->bytes = 0;
-    arena_reset(&w->mem);
-    arena_reset(w->conn->mem);
+        log_dropped(&batch->topic, "this host exceeded its publish rate limit");
+    batch->n = 0;
+    batch->bytes = 0;
+    arena_reset(&batch->mem);
+    arena_reset(batch->conn->mem);
     return status;
 }
 
-static int on_bus_message(struct inbound_batch *w, const struct nats_frame *f)
+static int on_bus_message(struct inbound_batch *batch, const struct nats_frame *f)
 {
     struct ulid trace = traceparent_id(bytes_str(bus_trace_read(f).s));
     int status = KITH_DONE;
@@ -257,42 +258,42 @@ static int on_bus_message(struct inbound_batch *w, const struct nats_frame *f)
         log_dropped(&f->subject, "a / would separate words in a topic");
         return status;
     }
-    if (w->n == BATCH_MAX || w->bytes + f->payload.len > BYTES_MAX ||
-        (w->n && !(bytes_equal(w->topic, f->subject) && ulid_equal(&w->trace, &trace))))
-        status = flush_inbound(w);
-    w->trace = trace;
-    if (!w->n)
-        w->topic = arena_bytes(&w->mem, f->subject);
-    w->payloads[w->n++] = arena_bytes(&w->mem, f->payload);
-    w->bytes += f->payload.len;
+    if (batch->n == BATCH_MAX || batch->bytes + f->payload.len > BYTES_MAX ||
+        (batch->n && !(bytes_equal(batch->topic, f->subject) && ulid_equal(&batch->trace, &trace))))
+        status = flush_inbound(batch);
+    batch->trace = trace;
+    if (!batch->n)
+        batch->topic = arena_bytes(&batch->mem, f->subject);
+    batch->payloads[batch->n++] = arena_bytes(&batch->mem, f->payload);
+    batch->bytes += f->payload.len;
     return status;
 }
 
 static int forward_from_bus(struct connection *conn, struct bus_topics topics, struct bus_link *b)
 {
-    static struct inbound_batch w; /* too large for the stack */
+    static struct inbound_batch batch; /* too large for the stack */
     struct bytes subjects[BUS_SPEC_SUBSCRIBE_MAX_ITEMS];
     uint32_t n;
     int status = read_patterns(conn, topics, subjects, &n);
 
-    w.conn = conn;
+    batch.conn = conn;
     for (uint32_t i = 0; status == KITH_DONE && i < n; i++)
         nats_subscribe(b->nats, arena_str(conn->mem, subjects[i]), BUS_TOPICS);
     while (status == KITH_DONE) {
         struct nats_frame f;
-        int r = nats_next(b->nats, &f, w.n ? 0 : clock_now_us() + KITH_MIN);
+        int r = nats_next(b->nats, &f, batch.n ? 0 : clock_now_us() + KITH_MIN);
 
         if (r == 0)
-            status = on_bus_message(&w, &f);
+            status = on_bus_message(&batch, &f);
         else if (r == NATS_TIMEOUT)
-            status = flush_inbound(&w);
+            status = flush_inbound(&batch);
         else
-            status = bus_failed(b, r);
+            status = bus_report_error(b, r);
     }
     return status;
 }
 
-int bus_topics_pass(struct connection *conn, struct bus_topics topics)
+int bus_topics_serve(struct connection *conn, struct bus_topics topics)
 {
     pid_t parent = getpid(), child = spawn_fork(/* death_signal= */ 0);
     struct bus_link b = {0};
@@ -305,7 +306,8 @@ int bus_topics_pass(struct connection *conn, struct bus_topics topics)
         status = bus_drop_root(BUS_TOPICS);
     /* Only now: changing the user id clears the parent-death signal. */
     if (status == KITH_DONE && !child) {
-        status = spawn_die_with(parent, SIGKILL) ? forward_from_bus(conn, topics, &b) : KITH_FAILED;
+        status = spawn_set_death_signal(parent, SIGKILL) ? forward_from_bus(conn, topics, &b)
+                                                         : KITH_FAILED;
     } else if (status == KITH_DONE) {
         status = forward_to_bus(conn, topics, &b);
     }

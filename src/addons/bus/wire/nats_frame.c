@@ -208,7 +208,7 @@ bool nats_delivery_read(struct nats_delivery *ret, struct bytes reply)
     return true;
 }
 
-bool nats_frame_refuses_publish(const struct nats_frame *f)
+bool nats_frame_is_publish_denial(const struct nats_frame *f)
 {
     static const char text[] = "Permissions Violation for Publish";
 

@@ -53,7 +53,7 @@ struct nats_delivery {
 /* Returns false if `reply` is not an acknowledgement subject. */
 bool nats_delivery_read(struct nats_delivery *ret, struct bytes reply);
 /* Whether an error frame is a denied publish, which leaves the connection usable. */
-bool nats_frame_refuses_publish(const struct nats_frame *f);
+bool nats_frame_is_publish_denial(const struct nats_frame *f);
 
 /* Appends the application's header lines, omitting Nats-*, Dead-* and Later-*. */
 void bus_headers_copy(struct buf *out, struct bytes lines);

@@ -23,16 +23,16 @@ void api_read_line(struct buf *ret, const char *path)
 
 /* ---- requests ---- */
 
-json_t *api_json(const struct api *a)
+json_t *api_parse_response(const struct api *a)
 {
     return a->fetch.body.len ? json_loadb((const char *)a->fetch.body.data, a->fetch.body.len,
                                           JSON_DECODE_ANY, NULL)
                              : NULL;
 }
 
-json_t *api_json_if_ok(struct api *a, long status)
+json_t *api_parse_if_ok(struct api *a, long status)
 {
-    return status == 200 ? api_json(a) : NULL;
+    return status == 200 ? api_parse_response(a) : NULL;
 }
 
 const char *api_json_text(const json_t *object, const char *name)
@@ -49,7 +49,7 @@ int64_t api_json_number(const json_t *object, const char *name)
 
 static void set_request_error(struct api *a)
 {
-    json_t *response = api_json(a);
+    json_t *response = api_parse_response(a);
     const char *text = api_json_text(json_object_get(response, "error"), "text");
 
     if (!a->fetch.status)
@@ -104,7 +104,7 @@ static void decode_value(struct buf *ret, const json_t *entry)
 int key_get(struct api *a, const char *name, struct buf *ret, uint64_t *ret_index)
 {
     long status = api_request(a, "GET", (struct bytes){0}, EARN_KEYS "%s", name);
-    json_t *entries = api_json_if_ok(a, status);
+    json_t *entries = api_parse_if_ok(a, status);
 
     decode_value(ret, json_array_get(entries, 0));
     if (ret_index)
@@ -113,15 +113,15 @@ int key_get(struct api *a, const char *name, struct buf *ret, uint64_t *ret_inde
     return status == 200 ? 0 : status == 404 ? KEY_ABSENT : KEY_FAILED;
 }
 
-json_t *key_json(struct api *a, const char *name)
+json_t *key_get_json(struct api *a, const char *name)
 {
-    return api_json_if_ok(a, api_request(a, "GET", (struct bytes){0}, EARN_KEYS "%s?raw", name));
+    return api_parse_if_ok(a, api_request(a, "GET", (struct bytes){0}, EARN_KEYS "%s?raw", name));
 }
 
-json_t *key_directory(struct api *a, const char *directory)
+json_t *key_get_dir(struct api *a, const char *directory)
 {
     long status = api_request(a, "GET", (struct bytes){0}, EARN_KEYS "%s/?recurse", directory);
-    json_t *entries = api_json_if_ok(a, status), *entry;
+    json_t *entries = api_parse_if_ok(a, status), *entry;
     json_t *ret = entries || status == 404 ? json_object() : NULL;
     struct buf value = {0};
     size_t i;
@@ -184,12 +184,12 @@ void api_publish(struct api *a, const char *what, json_t *value)
     json_decref(value);
 }
 
-bool books_get(struct api *a, const struct terms *t, struct cashbook *ret)
+bool books_get(struct api *a, const struct terms *settings, struct cashbook *ret)
 {
-    json_t *all = key_directory(a, "books");
+    json_t *all = key_get_dir(a, "books");
 
-    for (size_t i = 0; all && i < t->accounts_n; i++) {
-        const struct account *account = &t->accounts[i];
+    for (size_t i = 0; all && i < settings->accounts_n; i++) {
+        const struct account *account = &settings->accounts[i];
 
         stored_read(&ret[i], sizeof(*ret), cashbook_fields,
                     bytes_str(api_json_text(all, account->name)));
@@ -211,12 +211,12 @@ bool book_put(struct api *a, const char *name, const struct cashbook *b)
 
 /* ---- hosts ---- */
 
-json_t *api_hosts(struct api *a)
+json_t *api_list_hosts(struct api *a)
 {
     long status = api_request(a, "GET", (struct bytes){0},
                               "/api/v1/instances?service=" EARN_SERVICE
                               "&state=running&fields=node_name,node_state");
-    json_t *all = api_json_if_ok(a, status), *instance, *ret = all ? json_array() : NULL;
+    json_t *all = api_parse_if_ok(a, status), *instance, *ret = all ? json_array() : NULL;
     size_t i;
 
     json_array_foreach(all, i, instance)

@@ -46,9 +46,10 @@ void api_read_line(struct buf *ret, const char *path);
 /* Sends a request and blocks. Returns the HTTP status, or 0 if there was no response. */
 long api_request(struct api *a, const char *method, struct bytes body, const char *path, ...)
     __attribute__((format(printf, 4, 5)));
-json_t *api_json(const struct api *a); /* parses the last response; NULL if it is not JSON */
-/* Like api_json(), but returns NULL unless `status` is 200. */
-json_t *api_json_if_ok(struct api *a, long status);
+json_t *
+api_parse_response(const struct api *a); /* parses the last response; NULL if it is not JSON */
+/* Like api_parse_response(), but returns NULL unless `status` is 200. */
+json_t *api_parse_if_ok(struct api *a, long status);
 
 const char *api_json_text(const json_t *object, const char *name); /* "" if missing */
 int64_t api_json_number(const json_t *object, const char *name);
@@ -59,9 +60,9 @@ enum { KEY_ABSENT = 1, KEY_FAILED = 2, KEY_CHANGED = 3 };
 /* Reads a key into *ret, replacing its contents. Returns 0, KEY_ABSENT or KEY_FAILED. The optional *ret_index is the
  * CAS index for key_put(), and is 0 for an absent key. */
 int key_get(struct api *a, const char *name, struct buf *ret, uint64_t *ret_index);
-json_t *key_json(struct api *a, const char *name); /* NULL if absent, unreadable or not JSON */
+json_t *key_get_json(struct api *a, const char *name); /* NULL if absent, unreadable or not JSON */
 /* Returns an object that maps the keys in a directory to their string values, or NULL on failure. */
-json_t *key_directory(struct api *a, const char *directory);
+json_t *key_get_dir(struct api *a, const char *directory);
 /* Compare-and-set through a majority of the voters, or an unconditional write if `index` is KEY_ANY. Returns 0,
  * KEY_FAILED or KEY_CHANGED. */
 int key_put(struct api *a, const char *name, struct bytes value, uint64_t index);
@@ -75,11 +76,11 @@ void api_publish(struct api *a, const char *what, json_t *value);
 
 /* Fills `ret` with one cashbook (earnings history) per account. An account without a stored cashbook gets an empty
  * one. */
-bool books_get(struct api *a, const struct terms *t, struct cashbook *ret);
+bool books_get(struct api *a, const struct terms *settings, struct cashbook *ret);
 bool book_put(struct api *a, const char *name, const struct cashbook *b);
 
 /* Returns the names of the hosts that run kith-earn, or NULL on failure. */
-json_t *api_hosts(struct api *a);
+json_t *api_list_hosts(struct api *a);
 /* Picks the host responsible for `key` by rendezvous hashing. Returns "" if `hosts` is empty. */
 const char *api_pick_host(const json_t *hosts, const char *key);
 

@@ -28,7 +28,7 @@
 struct rates_source {
     char name[URL_SIZE], error[REMARK_SIZE];
     struct buf text;
-    kith_time next_us, read_us;
+    kith_time next_read_us, read_us;
 };
 
 struct decider {
@@ -37,7 +37,7 @@ struct decider {
     struct terms settings;
     struct cashbook books[ACCOUNTS_MAX];
     struct pool_service pools[PROTOCOLS];
-    struct earn_snapshot scene;
+    struct earn_snapshot snapshot;
     struct desk state;
     struct buf state_text; /* the stored form of the decision state */
     uint64_t state_index;  /* its CAS index */
@@ -80,14 +80,14 @@ static void renew_rates(struct decider *d)
         *s = (struct rates_source){0};
         memcpy(s->name, d->settings.rates, sizeof(s->name));
     }
-    if (s->name[0] && clock_now_us() >= s->next_us) {
+    if (s->name[0] && clock_now_us() >= s->next_read_us) {
         const char *why = read_source(&text, s->name);
 
         encoding_to_utf8(&text);
         if (!why && !rates_read(d->rates, d->settings.currency, buf_bytes(&text)))
             why = "it is not a JSON object";
         s->error[0] = 0;
-        s->next_us =
+        s->next_read_us =
             s->name[0] == '/' ? 0 : clock_now_us() + (why ? RATES_RETRY_US : RATES_EVERY_US);
         if (why)
             text_sanitize_printf(s->error, REMARK_SIZE, "%s on %s: %s", s->name,
@@ -144,31 +144,31 @@ static const char *get_abort_reason(void *arg)
                : NULL;
 }
 
-static bool run_move_action(struct decider *d, const struct reallocation *r, struct move_task c)
+static bool run_move_action(struct decider *d, const struct reallocation *r, struct move_task task)
 {
     char cause[REMARK_SIZE];
 
-    if (c.kind == MOVE_TASK_STORE)
+    if (task.kind == MOVE_TASK_STORE)
         return store_state(d, /* fence= */ true);
-    if (c.kind == MOVE_TASK_DO)
-        return pool_change(&d->api, c.step, r->cause, d->settings.step_timeout_s, get_abort_reason,
-                           d);
+    if (task.kind == MOVE_TASK_DO)
+        return pool_resize(&d->api, task.step, r->cause, d->settings.step_timeout_s,
+                           get_abort_reason, d);
     text_sanitize_printf(cause, sizeof(cause), "put back (%s)", r->cause);
-    return pool_roll_back(&d->api, c.step, cause);
+    return pool_roll_back(&d->api, task.step, cause);
 }
 
 static bool execute_move(struct decider *d, struct reallocation *r)
 {
     char failure[REMARK_SIZE];
 
-    for (struct move_task c; (c = reallocation_next(r)).kind != MOVE_TASK_NONE;) {
-        bool done = run_move_action(d, r, c);
+    for (struct move_task task; (task = reallocation_next(r)).kind != MOVE_TASK_NONE;) {
+        bool done = run_move_action(d, r, task);
 
         text_sanitize_printf(failure, sizeof(failure), "%s: %s",
-                             c.step ? c.step->service : "the journal", d->api.why);
+                             task.step ? task.step->service : "the journal", d->api.why);
         reallocation_report(r, done ? NULL : failure);
     }
-    if (r->given_up || reallocation_is_open(r))
+    if (r->store_failed || reallocation_is_open(r))
         return false;
     if (r != &d->state.loan) {
         kith_progress("reallocation %s: %s", r->cause, r->state == MOVE_DONE ? "done" : r->failure);
@@ -183,7 +183,7 @@ static void lend_capacity(struct decider *d)
 
     if (!loan_is_needed(&d->capacity, &d->api, &d->settings, d->pools) || !load_state(d) ||
         desk_find_open(&d->state) ||
-        !pools_get(&d->api, &d->settings, d->pools, d->scene.statuses) ||
+        !pools_get(&d->api, &d->settings, d->pools, d->snapshot.statuses) ||
         !loan_is_needed(&d->capacity, &d->api, &d->settings, d->pools))
         return;
     loan_begin(loan, &d->capacity, &d->settings, d->pools, clock_wall_us() / KITH_SEC);
@@ -199,25 +199,25 @@ static void lend_capacity(struct decider *d)
  * units accepts the current proposal. Returns NULL if there is no new request, or if it is refused. */
 static struct reallocation *start_requested_move(struct decider *d)
 {
-    json_t *request = key_json(&d->api, "wish");
+    json_t *request = key_get_json(&d->api, "wish");
     const json_t *wanted = json_object_get(request, "units");
     int64_t id = api_json_number(request, "id"), units[PROTOCOLS];
     bool fresh =
-        id > 0 && id != d->state.wish && llabs(d->scene.now_s - id / 1000) <= MOVE_REQUEST_TTL_S;
+        id > 0 && id != d->state.wish && llabs(d->snapshot.now_s - id / 1000) <= MOVE_REQUEST_TTL_S;
     struct reallocation *r = NULL;
 
     for (size_t i = 0; i < PROTOCOLS; i++) {
         const json_t *n = json_object_get(wanted, adapters[i]->name);
 
-        units[i] = n ? json_integer_value(n) : d->proposal.pools[i].now;
+        units[i] = n ? json_integer_value(n) : d->proposal.pools[i].current;
         units[i] = units[i] < 0 || units[i] > UNITS_MAX ? UNITS_MAX + 1 : units[i];
     }
     if (fresh) {
         d->state.wish = id;
         memcpy(d->state.refusal, d->proposal.why, REMARK_SIZE);
-        if (wanted ? proposal_allows(&d->proposal, &d->scene, units, d->state.refusal)
+        if (wanted ? proposal_allows(&d->proposal, &d->snapshot, units, d->state.refusal)
                    : d->proposal.verdict != VERDICT_REFUSED) {
-            r = proposal_begin(&d->proposal, &d->state, &d->scene, wanted ? units : NULL);
+            r = proposal_begin(&d->proposal, &d->state, &d->snapshot, wanted ? units : NULL);
             r->wish = id;
             d->state.refusal[0] = 0;
         }
@@ -241,9 +241,9 @@ static void put_if_changed(struct decider *d, const char *name, json_t **last, j
 
 static void publish_status(struct decider *d)
 {
-    struct overview o = {&d->scene, &d->state,           &d->proposal,   &d->notices,
-                         d->rates,  d->api.config->host, d->source.error};
-    bool changed = notices_update(&d->notices, &d->state, &d->scene, &d->proposal, d->rates);
+    struct overview o = {&d->snapshot, &d->state,           &d->proposal,   &d->notices,
+                         d->rates,     d->api.config->host, d->source.error};
+    bool changed = notices_update(&d->notices, &d->state, &d->snapshot, &d->proposal, d->rates);
 
     if (changed && key_put_stored(&d->api, "alerts", notices_fields, &d->notices, KEY_ANY) != 0)
         d->active = false; /* the next round reloads the alerts and raises them again */
@@ -283,27 +283,27 @@ static bool make_decisions(struct decider *d)
     }
     if (!earn_load_settings(&d->api, &d->settings, NULL, NULL) ||
         !books_get(&d->api, &d->settings, d->books) ||
-        !pools_get(&d->api, &d->settings, d->pools, d->scene.statuses))
+        !pools_get(&d->api, &d->settings, d->pools, d->snapshot.statuses))
         return false;
     renew_rates(d);
-    d->scene.now_s = clock_wall_us() / KITH_SEC;
-    bool settled = !r || (!r->given_up && !reallocation_is_open(r));
+    d->snapshot.now_s = clock_wall_us() / KITH_SEC;
+    bool no_open_move = !r || (!r->store_failed && !reallocation_is_open(r));
 
-    if (settled)
-        desk_update(&d->state, &d->scene, d->rates);
-    proposal_make(&d->proposal, &d->state, &d->scene, d->rates);
-    r = settled ? start_requested_move(d) : NULL;
-    if (!r && settled && d->proposal.verdict == VERDICT_TAKEN)
-        r = proposal_begin(&d->proposal, &d->state, &d->scene, NULL);
+    if (no_open_move)
+        desk_update(&d->state, &d->snapshot, d->rates);
+    proposal_make(&d->proposal, &d->state, &d->snapshot, d->rates);
+    r = no_open_move ? start_requested_move(d) : NULL;
+    if (!r && no_open_move && d->proposal.verdict == VERDICT_AUTOMATIC)
+        r = proposal_begin(&d->proposal, &d->state, &d->snapshot, NULL);
     if (r)
         return execute_move(d, r);
     publish_status(d);
-    return settled && store_state(d, /* fence= */ false);
+    return no_open_move && store_state(d, /* fence= */ false);
 }
 
 static void run_round(struct decider *d)
 {
-    json_t *hosts = api_hosts(&d->api);
+    json_t *hosts = api_list_hosts(&d->api);
     bool chosen =
         hosts && strcmp(api_pick_host(hosts, EARN_SERVICE "/decider"), d->api.config->host) == 0;
 
@@ -320,13 +320,13 @@ static void run_round(struct decider *d)
 void decider_run(const struct api_config *config)
 {
     struct decider *d = mem_alloc(sizeof(*d));
-    kith_time round_us = 0;
+    kith_time next_round_us = 0;
 
     d->api.config = config;
-    d->scene = (struct earn_snapshot){.terms = &d->settings, .books = d->books};
+    d->snapshot = (struct earn_snapshot){.terms = &d->settings, .books = d->books};
     for (; !earn_is_stopping(); usleep(TICK_US)) {
-        if (clock_now_us() >= round_us) {
-            round_us = clock_now_us() + ROUND_US;
+        if (clock_now_us() >= next_round_us) {
+            next_round_us = clock_now_us() + ROUND_US;
             run_round(d);
         }
         if (d->active)

@@ -115,7 +115,7 @@ bool pool_set_idle_priority(struct api *a, const char *service)
     long status =
         api_request(a, "GET", (struct bytes){0},
                     "/api/v1/instances?service=%s&fields=id,node_name,pid,state", service);
-    json_t *all = api_json_if_ok(a, status), *instance;
+    json_t *all = api_parse_if_ok(a, status), *instance;
     bool found = false;
     size_t i;
 

@@ -13,9 +13,9 @@
 #define FIELDS            "name,count,running,spec_id,problem"
 #define CHECK_INTERVAL_US 20000
 /* Time for the service's coordinator to learn of freed capacity. */
-#define PLACED_US (150 * KITH_MS)
-#define STOP_US   (2 * KITH_MIN) /* time for a pool's instances to stop */
-#define START_US                                                                                   \
+#define PLACEMENT_DELAY_US (150 * KITH_MS)
+#define STOP_TIMEOUT_US    (2 * KITH_MIN) /* time for a pool's instances to stop */
+#define START_TIMEOUT_US                                                                           \
     (20 *                                                                                          \
      KITH_SEC) /* Time for the service to start after that. Retries on a host that was full back off. */
 
@@ -24,10 +24,10 @@ static bool can_lend(const struct pool_service *s)
     return s->exists && s->requests_resources && s->count > 0 && !s->every_host;
 }
 
-static bool is_pool(const struct terms *t, const char *service)
+static bool is_pool(const struct terms *settings, const char *service)
 {
     for (size_t i = 0; i < PROTOCOLS; i++) {
-        if (strcmp(t->pools[i].service, service) == 0)
+        if (strcmp(settings->pools[i].service, service) == 0)
             return true;
     }
     return false;
@@ -45,7 +45,7 @@ static json_t *demand_of(const json_t *service)
                      (json_int_t)api_json_number(service, "count"));
 }
 
-bool loan_is_needed(struct capacity_watch *w, struct api *a, const struct terms *t,
+bool loan_is_needed(struct capacity_watch *w, struct api *a, const struct terms *settings,
                     const struct pool_service pools[PROTOCOLS])
 {
     bool lendable = false;
@@ -56,14 +56,15 @@ bool loan_is_needed(struct capacity_watch *w, struct api *a, const struct terms 
         lendable = lendable || can_lend(&pools[i]);
     if (!lendable)
         return false;
-    json_t *all = api_json_if_ok(
+    json_t *all = api_parse_if_ok(
         a, api_request(a, "GET", (struct bytes){0}, "/api/v1/services?fields=" FIELDS));
 
     w->borrower[0] = 0;
     json_array_foreach(all, i, service)
     {
         const char *name = api_json_text(service, "name");
-        json_t *demand = lacks_capacity(service) && !is_pool(t, name) ? demand_of(service) : NULL;
+        json_t *demand =
+            lacks_capacity(service) && !is_pool(settings, name) ? demand_of(service) : NULL;
 
         if (demand && !json_equal(demand, json_object_get(w->unsatisfiable, name)))
             text_sanitize(w->borrower, sizeof(w->borrower), bytes_str(name));
@@ -75,8 +76,9 @@ bool loan_is_needed(struct capacity_watch *w, struct api *a, const struct terms 
     return w->borrower[0];
 }
 
-void loan_begin(struct reallocation *ret, const struct capacity_watch *w, const struct terms *t,
-                const struct pool_service pools[PROTOCOLS], int64_t now_s)
+void loan_begin(struct reallocation *ret, const struct capacity_watch *w,
+                const struct terms *settings, const struct pool_service pools[PROTOCOLS],
+                int64_t now_s)
 {
     char cause[REMARK_SIZE];
 
@@ -84,7 +86,7 @@ void loan_begin(struct reallocation *ret, const struct capacity_watch *w, const 
     for (int64_t i = 0; i < PROTOCOLS; i++) {
         struct pool_step step = {.protocol = i, .from = pools[i].count};
 
-        text_sanitize(step.service, sizeof(step.service), bytes_str(t->pools[i].service));
+        text_sanitize(step.service, sizeof(step.service), bytes_str(settings->pools[i].service));
         if (can_lend(&pools[i]))
             reallocation_add(ret, &step);
     }
@@ -95,7 +97,7 @@ void loan_begin(struct reallocation *ret, const struct capacity_watch *w, const 
 
 static bool is_stopping(struct api *a, const char *pool)
 {
-    json_t *all = api_json_if_ok(
+    json_t *all = api_parse_if_ok(
         a, api_request(a, "GET", (struct bytes){0},
                        "/api/v1/instances?service=%s&state=stopping&fields=id", pool));
     bool stopping = json_array_size(all) > 0;
@@ -108,20 +110,20 @@ static bool is_stopping(struct api *a, const char *pool)
  * timeout, because a pool that is scaled up earlier might take the capacity back. */
 static json_t *wait_for_capacity(const struct capacity_watch *w, struct api *a, const char *pool)
 {
-    kith_time from_us = clock_now_us(), free_us = from_us;
+    kith_time began_us = clock_now_us(), freed_us = began_us;
 
     for (;; usleep(CHECK_INTERVAL_US)) {
-        json_t *s = api_json_if_ok(
+        json_t *s = api_parse_if_ok(
             a, api_request(a, "GET", (struct bytes){0}, "/api/v1/services/%s", w->borrower));
 
-        if (lacks_capacity(s) && clock_now_us() - from_us > PLACED_US)
+        if (lacks_capacity(s) && clock_now_us() - began_us > PLACEMENT_DELAY_US)
             return s;
         bool runs = api_json_number(s, "running") >= api_json_number(s, "count");
 
         json_decref(s);
-        if (clock_now_us() - from_us < STOP_US && is_stopping(a, pool))
-            free_us = clock_now_us();
-        if (runs || clock_now_us() - free_us > START_US || earn_is_stopping())
+        if (clock_now_us() - began_us < STOP_TIMEOUT_US && is_stopping(a, pool))
+            freed_us = clock_now_us();
+        if (runs || clock_now_us() - freed_us > START_TIMEOUT_US || earn_is_stopping())
             return NULL;
     }
 }

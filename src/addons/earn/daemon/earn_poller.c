@@ -37,8 +37,8 @@ struct poller {
     struct poll_job *jobs[ACCOUNTS_MAX];
     struct terms settings;
     struct cashbook books[ACCOUNTS_MAX];
-    bool runs_here[PROTOCOLS]; /* a pool may have instances on this host */
-    kith_time idle_us;         /* next check of those instances' priority */
+    bool runs_here[PROTOCOLS];  /* a pool may have instances on this host */
+    kith_time next_priority_us; /* next check of those instances' priority */
 };
 
 /* ---- secrets ---- */
@@ -114,11 +114,11 @@ static void publish_secret_names(struct poller *p, json_t *published)
 
 /* ---- one poll ---- */
 
-static void send_next(struct poller *p, struct poll_job *job)
+static void send_next_request(struct poller *p, struct poll_job *job)
 {
     const char *key = (const char *)job->secret.data;
     struct buf path = {0}, body = {0}, url = {0}, header = {0};
-    const struct adapter_step *step = poll_request(&job->poll, &path, &body);
+    const struct adapter_step *step = poll_build_request(&job->poll, &path, &body);
 
     if (step->to_chain) /* some RPC providers expect the API key in the path */
         buf_printf(&url, "%s%s", job->account.rpc, key + strlen(key) + 1);
@@ -163,9 +163,9 @@ static void finish_poll(struct poller *p, struct poll_job *job, bool succeeded)
     int64_t retry_s = succeeded ? 0 : job->fetch.retry_after_s;
 
     if (succeeded && !is_counted_already(p, job))
-        cashbook_enter(&job->book, &job->account, &job->poll.reading, now_s);
+        cashbook_add_reading(&job->book, &job->account, &job->poll.reading, now_s);
     else
-        cashbook_fail(&job->book, job->poll.error, now_s);
+        cashbook_add_failure(&job->book, job->poll.error, now_s);
     if (job->book.failures == 1)
         kith_progress("%s: %s", job->account.name, job->book.trouble);
     cashbook_schedule(&job->book, &job->account, retry_s, randombytes_random());
@@ -189,7 +189,7 @@ static void handle_response(struct poller *p, struct poll_job *job,
                                  : "",
                              job->fetch.why);
     if (result == POLL_CONTINUE)
-        send_next(p, job);
+        send_next_request(p, job);
     else
         finish_poll(p, job, result == POLL_DONE);
 }
@@ -212,7 +212,7 @@ static void start_poll(struct poller *p, const struct account *a, const struct c
     job->began_us = clock_now_us();
     poll_begin(&job->poll, &job->account, clock_wall_us() / KITH_SEC);
     if (read_secret(p, job))
-        send_next(p, job);
+        send_next_request(p, job);
     else
         finish_poll(p, job, /* succeeded= */ false);
 }
@@ -237,7 +237,7 @@ static void store_snapshot(struct poller *p, const struct poll_job *job)
     snprintf(name, sizeof(name), "snapshots/%s/%02" PRId64, job->account.name,
              number / SNAPSHOT_PAGE % SNAPSHOT_PAGES);
     if (number % SNAPSHOT_PAGE)
-        page = key_json(&p->api, name);
+        page = key_get_json(&p->api, name);
     page = page ? page : json_array();
     json_array_append(page, snapshot);
     key_put_json(&p->api, name, page, KEY_ANY);
@@ -245,10 +245,10 @@ static void store_snapshot(struct poller *p, const struct poll_job *job)
     api_publish(&p->api, "snapshot", snapshot);
 }
 
-static bool is_still_wanted(const struct terms *t, const struct account *a)
+static bool is_still_wanted(const struct terms *settings, const struct account *a)
 {
-    for (size_t i = 0; i < t->accounts_n; i++) {
-        if (t->accounts[i].id == a->id)
+    for (size_t i = 0; i < settings->accounts_n; i++) {
+        if (settings->accounts[i].id == a->id)
             return true;
     }
     return false;
@@ -319,7 +319,7 @@ static bool is_assigned_here(const struct poller *p, const struct account *a, co
 
 static void start_due_polls(struct poller *p, const struct earn_pool_status observed[PROTOCOLS])
 {
-    json_t *hosts = api_hosts(&p->api), *secrets = key_directory(&p->api, "hosts");
+    json_t *hosts = api_list_hosts(&p->api), *secrets = key_get_dir(&p->api, "hosts");
     struct earn_snapshot s = {.terms = &p->settings, .now_s = clock_wall_us() / KITH_SEC};
 
     memcpy(s.statuses, observed, sizeof(s.statuses));
@@ -351,11 +351,11 @@ static void do_round(struct poller *p)
     start_due_polls(p, observed);
 }
 
-static void keep_pools_idle(struct poller *p)
+static void enforce_idle_priority(struct poller *p)
 {
-    if (clock_now_us() < p->idle_us)
+    if (clock_now_us() < p->next_priority_us)
         return;
-    p->idle_us = clock_now_us() + WAKE_MS * KITH_MS;
+    p->next_priority_us = clock_now_us() + WAKE_MS * KITH_MS;
     for (size_t i = 0; i < PROTOCOLS; i++) {
         const char *service = p->settings.pools[i].service;
 
@@ -379,16 +379,16 @@ static void handle_responses(struct poller *p)
 void poller_run(const struct api_config *config)
 {
     struct poller *p = mem_alloc(sizeof(*p));
-    kith_time round_us = 0;
+    kith_time next_round_us = 0;
 
     p->api.config = config;
     p->requests = http_group_new();
     while (!earn_is_stopping()) {
-        if (clock_now_us() >= round_us) {
-            round_us = clock_now_us() + ROUND_US;
+        if (clock_now_us() >= next_round_us) {
+            next_round_us = clock_now_us() + ROUND_US;
             do_round(p);
         }
-        keep_pools_idle(p);
+        enforce_idle_priority(p);
         handle_responses(p);
         write_books(p);
         (void)http_group_wait(p->requests, WAKE_MS * KITH_MS, /* fd= */ -1);

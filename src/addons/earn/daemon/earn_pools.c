@@ -20,7 +20,7 @@ static bool service_get(struct api *a, const char *name, struct pool_service *re
                         char *ret_problem)
 {
     long status = api_request(a, "GET", (struct bytes){0}, "/api/v1/services/%s", name);
-    json_t *s = api_json_if_ok(a, status);
+    json_t *s = api_parse_if_ok(a, status);
     const json_t *spec = json_object_get(s, "spec"),
                  *resources = json_object_get(spec, "resources");
 
@@ -41,12 +41,13 @@ static bool service_get(struct api *a, const char *name, struct pool_service *re
 }
 
 static struct earn_pool_status observe_pool(const struct pool_service *s,
-                                            const struct pool_terms *t)
+                                            const struct pool_terms *settings)
 {
-    int64_t units =
-        t->step_millis ? (s->limit_millis + t->step_millis - 1) / t->step_millis : s->count;
+    int64_t units = settings->step_millis
+                        ? (s->limit_millis + settings->step_millis - 1) / settings->step_millis
+                        : s->count;
 
-    if (!s->exists || units > UNITS_MAX || (t->step_millis ? !units : s->every_host))
+    if (!s->exists || units > UNITS_MAX || (settings->step_millis ? !units : s->every_host))
         return (struct earn_pool_status){0};
     return (struct earn_pool_status){.exists = true,
                                      .healthy = s->healthy >= s->count,
@@ -54,14 +55,15 @@ static struct earn_pool_status observe_pool(const struct pool_service *s,
                                      .limit_millis = s->limit_millis};
 }
 
-bool pools_get(struct api *a, const struct terms *t, struct pool_service ret[PROTOCOLS],
+bool pools_get(struct api *a, const struct terms *settings, struct pool_service ret[PROTOCOLS],
                struct earn_pool_status ret_observed[PROTOCOLS])
 {
     for (size_t i = 0; i < PROTOCOLS; i++) {
         ret[i] = (struct pool_service){0};
-        if (t->pools[i].service[0] && !service_get(a, t->pools[i].service, &ret[i], NULL))
+        if (settings->pools[i].service[0] &&
+            !service_get(a, settings->pools[i].service, &ret[i], NULL))
             return false;
-        ret_observed[i] = observe_pool(&ret[i], &t->pools[i]);
+        ret_observed[i] = observe_pool(&ret[i], &settings->pools[i]);
     }
     return true;
 }
@@ -133,7 +135,7 @@ bool pool_roll_back(struct api *a, const struct pool_step *step, const char *cau
 static bool command_is_done(struct api *a, const char *id)
 {
     json_t *c =
-        api_json_if_ok(a, api_request(a, "GET", (struct bytes){0}, "/api/v1/commands/%s", id));
+        api_parse_if_ok(a, api_request(a, "GET", (struct bytes){0}, "/api/v1/commands/%s", id));
     bool done = strcmp(api_json_text(c, "state"), "done") == 0;
 
     json_decref(c);
@@ -158,16 +160,16 @@ static enum step_state query_step_state(struct api *a, const struct pool_step *s
     return s.healthy >= s.count && command_is_done(a, command) ? STEP_APPLIED : STEP_UNFINISHED;
 }
 
-bool pool_change(struct api *a, const struct pool_step *step, const char *cause, int64_t timeout_s,
+bool pool_resize(struct api *a, const struct pool_step *step, const char *cause, int64_t timeout_s,
                  const char *(*abort_reason)(void *arg), void *arg)
 {
-    kith_time until_us = clock_now_us() + timeout_s * KITH_SEC;
+    kith_time deadline_us = clock_now_us() + timeout_s * KITH_SEC;
     char command[NAME_SIZE], problem[REMARK_SIZE] = "";
     enum step_state state;
 
     if (!set_pool_size(a, step, step->to, cause))
         return false;
-    json_t *accepted = api_json(a);
+    json_t *accepted = api_parse_response(a);
 
     text_sanitize(command, sizeof(command), bytes_str(api_json_text(accepted, "command")));
     json_decref(accepted);
@@ -176,7 +178,7 @@ bool pool_change(struct api *a, const struct pool_step *step, const char *cause,
 
         if (why)
             return FAIL_WITH(a, "%s", why);
-        if (clock_now_us() > until_us)
+        if (clock_now_us() > deadline_us)
             return FAIL_WITH(a, "it was not healthy within %" PRId64 " s%s%s", timeout_s,
                              *problem ? ": " : "", problem);
         usleep(CHECK_INTERVAL_US);

@@ -43,7 +43,7 @@ struct pool_service {
 };
 
 /* Returns false if a request to the daemon fails. */
-bool pools_get(struct api *a, const struct terms *t, struct pool_service ret[PROTOCOLS],
+bool pools_get(struct api *a, const struct terms *settings, struct pool_service ret[PROTOCOLS],
                struct earn_pool_status ret_observed[PROTOCOLS]);
 /* On failure, these set a->why. Rolling back a deleted service succeeds. */
 bool pool_roll_back(struct api *a, const struct pool_step *step, const char *cause);
@@ -51,7 +51,7 @@ bool pool_scale(struct api *a, const char *service, int64_t count, const char *c
 
 /* Resizes the pool to step->to, and waits for the change to take effect. Meanwhile it polls `abort_reason`, which
  * returns NULL to keep waiting. */
-bool pool_change(struct api *a, const struct pool_step *step, const char *cause, int64_t timeout_s,
+bool pool_resize(struct api *a, const struct pool_step *step, const char *cause, int64_t timeout_s,
                  const char *(*abort_reason)(void *arg), void *arg);
 
 /*
@@ -70,18 +70,19 @@ struct capacity_watch { /* zero-initialize */
 };
 
 /* True if an ordinary service lacks capacity and the pools can lend some. Stores the service's name in w->borrower. */
-bool loan_is_needed(struct capacity_watch *w, struct api *a, const struct terms *t,
+bool loan_is_needed(struct capacity_watch *w, struct api *a, const struct terms *settings,
                     const struct pool_service pools[PROTOCOLS]);
 /* Records the current counts of the pools that can lend, to be restored after the loan. */
-void loan_begin(struct reallocation *ret, const struct capacity_watch *w, const struct terms *t,
-                const struct pool_service pools[PROTOCOLS], int64_t now_s);
+void loan_begin(struct reallocation *ret, const struct capacity_watch *w,
+                const struct terms *settings, const struct pool_service pools[PROTOCOLS],
+                int64_t now_s);
 void loan_free_capacity(struct capacity_watch *w, struct api *a, const struct reallocation *loan);
 
 /* ---- earn_status.c: output for users; all return new references ---- */
 
 struct overview {
-    const struct earn_snapshot *scene;
-    const struct desk *desk;
+    const struct earn_snapshot *snapshot;
+    const struct desk *state;
     const struct proposal *proposal;
     const struct notices *notices;
     const money *rates;

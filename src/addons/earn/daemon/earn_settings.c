@@ -167,13 +167,13 @@ static int64_t parse_number(enum setting_kind kind, struct bytes text)
 
     switch (kind) {
     case AS_TIME:
-        return units_duration_us(text, &us) ? -1 : us / KITH_SEC;
+        return units_parse_duration_us(text, &us) ? -1 : us / KITH_SEC;
     case AS_PERCENT:
-        return units_percent_ppm(text, &ppm) ? -1 : (int64_t)ppm;
+        return units_parse_percent(text, &ppm) ? -1 : (int64_t)ppm;
     case AS_AMOUNT:
         return money_read(&m, text, WORTH_SCALE) && m >= 0 && m <= WORTH_MAX ? (int64_t)m : -1;
     default:
-        return (kind == AS_CPUS ? units_millis : units_integer)(text, &n) || n > INT64_MAX
+        return (kind == AS_CPUS ? units_parse_millis : units_parse_uint)(text, &n) || n > INT64_MAX
                    ? -1
                    : (int64_t)n;
     }
@@ -210,11 +210,11 @@ static bool report_unknown(const struct setting *table, const char *name, char *
         names[n] = table[n].name;
         buf_printf(&all, "%s%s", n ? ", " : "", names[n]);
     }
-    const char *near = nearest(bytes_str(name), names, n);
+    const char *suggestion = nearest_word(bytes_str(name), names, n);
 
-    if (near)
+    if (suggestion)
         text_sanitize_printf(why, REMARK_SIZE, "there is no setting '%s'; did you mean '%s'?", name,
-                             near);
+                             suggestion);
     else
         text_sanitize_printf(why, REMARK_SIZE, "there is no setting '%s' here, only %s", name,
                              buf_cstr(&all));
@@ -250,7 +250,7 @@ static bool parse_settings(void *into, const struct setting *table, const json_t
 
 /* ---- pools ---- */
 
-static bool parse_pools(struct terms *t, const json_t *all, char *why)
+static bool parse_pools(struct terms *settings, const json_t *all, char *why)
 {
     const char *name;
     json_t *value;
@@ -262,7 +262,7 @@ static bool parse_pools(struct terms *t, const json_t *all, char *why)
             return FAIL_WITH("there is no protocol '%s': use " PROTOCOL_NAMES, name);
     }
     for (size_t i = 0; i < PROTOCOLS; i++) {
-        struct pool_terms *p = &t->pools[i];
+        struct pool_terms *p = &settings->pools[i];
 
         p->vetting_s = adapters[i]->vetting_s;
         if (!parse_settings(p, pool_table, json_object_get(all, adapters[i]->name), why))
@@ -273,16 +273,16 @@ static bool parse_pools(struct terms *t, const json_t *all, char *why)
             return FAIL_WITH("service must name the service that runs the nodes of %s",
                              adapters[i]->name);
         for (size_t k = 0; k < i && p->service[0]; k++) {
-            if (strcmp(t->pools[k].service, p->service) == 0)
+            if (strcmp(settings->pools[k].service, p->service) == 0)
                 return FAIL_WITH("%s and %s cannot share a service", adapters[k]->name,
                                  adapters[i]->name);
         }
         min_points += p->service[0] ? p->least * p->size : 0;
     }
-    if (t->capacity && min_points > t->capacity)
+    if (settings->capacity && min_points > settings->capacity)
         return FAIL_WITH("with their min the pools would have %" PRId64
                          " points, and the capacity is %" PRId64,
-                         min_points, t->capacity);
+                         min_points, settings->capacity);
     return true;
 }
 
@@ -347,7 +347,7 @@ static bool parse_account(struct account *a, const char *name, const json_t *obj
     return validate_account(a, object, why);
 }
 
-static bool parse_accounts(struct terms *t, const json_t *all, char *why)
+static bool parse_accounts(struct terms *settings, const json_t *all, char *why)
 {
     const char *name;
     json_t *value;
@@ -357,19 +357,19 @@ static bool parse_accounts(struct terms *t, const json_t *all, char *why)
     json_object_foreach((json_t *)all, name, value)
     {
         struct account a;
-        size_t at = t->accounts_n;
+        size_t at = settings->accounts_n;
 
         if (!parse_account(&a, name, value, why))
             return false;
-        for (size_t i = 0; i < t->accounts_n; i++) {
-            if (is_same_node(&t->accounts[i], &a))
-                return FAIL_WITH("%s and %s would count the same earnings", t->accounts[i].name,
-                                 a.name);
+        for (size_t i = 0; i < settings->accounts_n; i++) {
+            if (is_same_node(&settings->accounts[i], &a))
+                return FAIL_WITH("%s and %s would count the same earnings",
+                                 settings->accounts[i].name, a.name);
         }
-        for (; at && strcmp(t->accounts[at - 1].name, name) > 0; at--)
-            t->accounts[at] = t->accounts[at - 1];
-        t->accounts[at] = a;
-        t->accounts_n++;
+        for (; at && strcmp(settings->accounts[at - 1].name, name) > 0; at--)
+            settings->accounts[at] = settings->accounts[at - 1];
+        settings->accounts[at] = a;
+        settings->accounts_n++;
     }
     return true;
 }

@@ -124,14 +124,14 @@ static json_t *account_json(const struct earn_snapshot *s, size_t account)
 
 /* ---- protocols ---- */
 
-static void add_once(json_t *list, const char *text)
+static void append_unique(json_t *list, const char *text)
 {
-    const json_t *one;
+    const json_t *item;
     size_t i;
 
-    json_array_foreach(list, i, one)
+    json_array_foreach(list, i, item)
     {
-        if (strcmp(json_string_value(one), text) == 0)
+        if (strcmp(json_string_value(item), text) == 0)
             return;
     }
     if (*text)
@@ -141,7 +141,7 @@ static void add_once(json_t *list, const char *text)
 /* Returns NULL if the protocol has no account. */
 static json_t *protocol_json(const struct overview *o, enum protocol protocol, struct sums *ret)
 {
-    const struct earn_snapshot *s = o->scene;
+    const struct earn_snapshot *s = o->snapshot;
     const struct adapter *adapter = adapters[protocol];
     json_t *hosts = json_array();
     json_int_t accounts = 0;
@@ -157,14 +157,14 @@ static json_t *protocol_json(const struct overview *o, enum protocol protocol, s
             ret->values[k] += one.values[k];
             ret->unknown[k] = ret->unknown[k] || one.unknown[k];
         }
-        add_once(hosts, s->books[i].host);
+        append_unique(hosts, s->books[i].host);
         accounts++;
         responded = responded || s->books[i].at_s;
     }
     for (size_t k = 0; !responded && k < SUMS; k++)
         ret->unknown[k] = true;
     ret->no_data = !responded;
-    ret->unknown[HOURLY] = !gauge_hourly(&ret->values[HOURLY], &o->desk->gauges[protocol]);
+    ret->unknown[HOURLY] = !gauge_hourly(&ret->values[HOURLY], &o->state->gauges[protocol]);
     json_t *object =
         json_pack("{s:s,s:I,s:o,s:o,s:s,s:o}", "protocol", adapter->name, "accounts", accounts,
                   "hosts", hosts, "service", text_or_null(s->terms->pools[protocol].service),
@@ -184,7 +184,7 @@ static bool add_converted(struct sums *total, const struct sums *s, unsigned sca
     worth values[SUMS];
 
     for (size_t k = 0; k < SUMS; k++) {
-        if (!money_worth(&values[k], s->values[k], scale, rate))
+        if (!money_to_worth(&values[k], s->values[k], scale, rate))
             return false;
     }
     for (size_t k = 0; k < SUMS; k++) {
@@ -225,10 +225,11 @@ static json_t *allocation_json(const struct overview *o, const struct allocation
 {
     int64_t size_class = desk_size_class(a->moved, o->proposal->capacity);
 
-    return json_pack("{s:I,s:o,s:o,s:o,s:I}", "points", (json_int_t)a->moved, "gain",
-                     money_json(a->gain, WORTH_SCALE), "cost", money_json(a->cost, WORTH_SCALE),
-                     "net", money_json(a->gain - a->cost, WORTH_SCALE), "confidence_percent",
-                     (json_int_t)(a->moved ? desk_confidence_ppm(o->desk, size_class) / 10000 : 0));
+    return json_pack(
+        "{s:I,s:o,s:o,s:o,s:I}", "points", (json_int_t)a->moved, "gain",
+        money_json(a->gain, WORTH_SCALE), "cost", money_json(a->cost, WORTH_SCALE), "net",
+        money_json(a->gain - a->cost, WORTH_SCALE), "confidence_percent",
+        (json_int_t)(a->moved ? desk_confidence_ppm(o->state, size_class) / 10000 : 0));
 }
 
 static json_t *opportunities_json(const struct overview *o)
@@ -259,13 +260,13 @@ static json_t *pool_json(const struct overview *o, size_t i)
     const struct pool *pool = &p->pools[i];
 
     return json_pack("{s:s,s:s,s:I,s:I,s:I,s:I,s:I,s:I,s:o,s:o}", "protocol", adapters[i]->name,
-                     "service", o->scene->terms->pools[i].service, "size", (json_int_t)pool->size,
-                     "now", (json_int_t)pool->now, "best", (json_int_t)p->best.units[i], "greedy",
-                     (json_int_t)p->greedy.units[i], "least", (json_int_t)pool->least, "most",
-                     (json_int_t)pool->most, "hourly",
-                     pool->curve.n ? money_json(curve_at(&pool->curve, pool->now), WORTH_SCALE)
+                     "service", o->snapshot->terms->pools[i].service, "size",
+                     (json_int_t)pool->size, "now", (json_int_t)pool->current, "best",
+                     (json_int_t)p->best.units[i], "greedy", (json_int_t)p->greedy.units[i],
+                     "least", (json_int_t)pool->min, "most", (json_int_t)pool->max, "hourly",
+                     pool->curve.n ? money_json(curve_at(&pool->curve, pool->current), WORTH_SCALE)
                                    : json_null(),
-                     "fixed", text_or_null(p->fixed[i]));
+                     "fixed", text_or_null(p->why_excluded[i]));
 }
 
 static json_t *plan_json(const struct overview *o)
@@ -274,7 +275,7 @@ static json_t *plan_json(const struct overview *o)
     json_t *pools = json_array();
 
     for (size_t i = 0; i < PROTOCOLS; i++) {
-        if (o->scene->terms->pools[i].service[0])
+        if (o->snapshot->terms->pools[i].service[0])
             json_array_append_new(pools, pool_json(o, i));
     }
     return json_pack("{s:b,s:s,s:I,s:I,s:o,s:o,s:o,s:o}", "offered", p->verdict != VERDICT_REFUSED,
@@ -308,7 +309,7 @@ json_t *notice_json(const struct notice *n)
 
 json_t *status_json(const struct overview *o)
 {
-    const struct earn_snapshot *s = o->scene;
+    const struct earn_snapshot *s = o->snapshot;
     json_t *accounts = json_array(), *moves = json_array(), *alerts = json_array();
     /* The time is rounded down to a minute, because every change of the status causes a write. */
     json_t *status =
@@ -317,8 +318,8 @@ json_t *status_json(const struct overview *o)
 
     for (size_t i = 0; i < s->terms->accounts_n; i++)
         json_array_append_new(accounts, account_json(s, i));
-    for (size_t i = o->desk->moves_n; i-- > 0 && json_array_size(moves) < MOVES_SHOWN;)
-        json_array_append_new(moves, reallocation_json(&o->desk->moves[i]));
+    for (size_t i = o->state->moves_n; i-- > 0 && json_array_size(moves) < MOVES_SHOWN;)
+        json_array_append_new(moves, reallocation_json(&o->state->moves[i]));
     for (size_t i = o->notices->all_n; i-- > 0;) {
         if (!o->notices->all[i].cleared_s)
             json_array_append_new(alerts, notice_json(&o->notices->all[i]));
@@ -333,7 +334,7 @@ json_t *status_json(const struct overview *o)
 
 static void add_period(json_t *rows, const struct overview *o, bool by_month, int64_t period)
 {
-    const struct earn_snapshot *s = o->scene;
+    const struct earn_snapshot *s = o->snapshot;
     money sums[PROTOCOLS] = {0};
 
     for (size_t i = 0; i < s->terms->accounts_n; i++)
@@ -351,7 +352,7 @@ static void add_period(json_t *rows, const struct overview *o, bool by_month, in
                               json_pack("{s:o,s:s,s:o,s:s,s:o}", "period", buf_into_json(&name),
                                         "protocol", adapters[i]->name, "earned",
                                         money_json(sums[i], c->scale), "currency", c->code, "worth",
-                                        money_worth(&value, sums[i], c->scale, o->rates[i])
+                                        money_to_worth(&value, sums[i], c->scale, o->rates[i])
                                             ? money_json(value, WORTH_SCALE)
                                             : json_null()));
     }
@@ -359,13 +360,13 @@ static void add_period(json_t *rows, const struct overview *o, bool by_month, in
 
 json_t *report_json(const struct overview *o)
 {
-    int64_t today = o->scene->now_s / DAY_S, month = month_of(o->scene->now_s);
+    int64_t today = o->snapshot->now_s / DAY_S, month = month_of(o->snapshot->now_s);
     json_t *days = json_array(), *months = json_array();
 
     for (int64_t ago = BOOK_DAYS - 1; ago >= 0; ago--)
         add_period(days, o, /* by_month= */ false, today - ago);
     for (int64_t ago = BOOK_MONTHS - 1; ago >= 0; ago--)
         add_period(months, o, /* by_month= */ true, month - ago);
-    return json_pack("{s:s,s:o,s:o}", "currency", o->scene->terms->currency, "days", days, "months",
-                     months);
+    return json_pack("{s:s,s:o,s:o}", "currency", o->snapshot->terms->currency, "days", days,
+                     "months", months);
 }

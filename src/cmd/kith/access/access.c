@@ -47,7 +47,7 @@ int kith_role_show(struct kith *k)
 
     if (!request.name.len)
         return kith_usage(k, "NAME must be a role that `kith role list` shows");
-    if (object_wanted(k))
+    if (object_is_requested(k))
         return cli_request_show(k, WIRE_GET_ROLES, &request, WIRE_ROLE_LIST, VIEW_ONE);
     const struct role_list *response =
         cli_request(k, WIRE_GET_ROLES, &request, WIRE_ROLE_LIST, &status);
@@ -80,8 +80,8 @@ static int read_request(struct kith *k, struct put_token *ret)
                                                      : ROLEBOOK_TOKEN_MS;
     if (!token->name.len)
         return kith_usage(k, "NAME is required: the user or program that the token is for");
-    if (!args_texts(&k->args, FLAG_ROLE, TOKEN_ROW_ROLES_MAX, TOKEN_ROW_ROLES_MAX_ITEMS,
-                    &token->roles, &token->roles_n, &k->mem))
+    if (!args_split_list(&k->args, FLAG_ROLE, TOKEN_ROW_ROLES_MAX, TOKEN_ROW_ROLES_MAX_ITEMS,
+                         &token->roles, &token->roles_n, &k->mem))
         return kith_usage(k, "--role: at most %d roles", TOKEN_ROW_ROLES_MAX_ITEMS);
     if (!token->roles_n)
         return kith_usage(k, "give the token a role, such as --role viewer: `kith role list` lists "
@@ -96,8 +96,8 @@ static int show_created(struct kith *k, const struct token_row *token, struct bu
 {
     const char *path = k->args.text[FLAG_OUT];
 
-    if (object_wanted(k)) {
-        json_t *o = columns_object(&access_token_columns, token);
+    if (object_is_requested(k)) {
+        json_t *o = columns_to_json(&access_token_columns, token);
 
         json_object_set_new(o, path ? "file" : "token",
                             view_json_text(path ? bytes_str(path) : buf_bytes(text)));
@@ -111,7 +111,7 @@ static int show_created(struct kith *k, const struct token_row *token, struct bu
         return kith_failed(
             "the token was created but not delivered; revoke it: kith token revoke " BYTES_FMT,
             BYTES_ARG(token->accessor));
-    if (!object_wanted(k))
+    if (!object_is_requested(k))
         kith_progress("the token of " BYTES_FMT
                       " is a secret, and is not shown again. Its accessor is " BYTES_FMT
                       "; it %s%s",
@@ -199,7 +199,7 @@ int kith_can(struct kith *k)
 
     if (!response)
         return status;
-    if (!object_wanted(k))
+    if (!object_is_requested(k))
         buf_str(&k->out, response->allowed ? "yes: " : "no: ");
     view_response(&k->out, WIRE_MAY_TOLD, response, kith_style(k, VIEW_ONE));
     status = kith_print(k);

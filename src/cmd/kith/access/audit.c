@@ -111,7 +111,7 @@ int kith_audit(struct kith *k)
         status = read_logs(k, &hosts, (struct get_audit){.newest = (uint32_t)limit + 1},
                            audit_newest_add, &n, &missing);
     if (status == KITH_DONE)
-        status = print_newest(k, &n, hosts.on);
+        status = print_newest(k, &n, hosts.enabled);
     audit_newest_deinit(&n);
     mem_free(hosts.items);
     return status || !missing ? status : KITH_FAILED;
@@ -172,7 +172,7 @@ int kith_audit_residency(struct kith *k)
         (void)view_response(&k->out, WIRE_RESIDENCY_REPORT, &report, kith_style(k, VIEW_LIST));
         status = kith_print(k);
     }
-    if (status == KITH_DONE && !hosts.on)
+    if (status == KITH_DONE && !hosts.enabled)
         kith_progress(
             "the audit log is off, so transfers between clusters are not counted: `kith audit "
             "on` turns it on");
@@ -238,7 +238,7 @@ int kith_audit_on(struct kith *k)
                                          .age_ms = (uint64_t)k->args.number[FLAG_AGE]};
     const char *size = k->args.text[FLAG_SIZE];
 
-    if (size && (units_size_bytes(bytes_str(size), &request.size_bytes) || !request.size_bytes))
+    if (size && (units_parse_size(bytes_str(size), &request.size_bytes) || !request.size_bytes))
         return kith_usage(
             k, "--size %s: expected the size to keep per host, such as 500MiB or 2GiB", size);
     if (args_has(&k->args, FLAG_AGE) && !request.age_ms)

@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-#define TOKEN_MS INT64_C(3600000)
+#define DEFAULT_TOKEN_TTL_MS INT64_C(3600000)
 
 /* ---- keys ---- */
 
@@ -29,7 +29,7 @@ int kith_cluster_init(struct kith *k)
     keys_wipe(&keys.ring_secret, sizeof(keys.ring_secret));
     if (status)
         return status;
-    if (object_wanted(k))
+    if (object_is_requested(k))
         object_show(k, json_pack("{s:s}", "cluster", ulid_text(&keys.cluster).s));
     else
         buf_printf(
@@ -112,7 +112,8 @@ static int fill_request(struct kith *k, struct token_request *r, const struct cl
         seeds[r->seeds_n++] = bytes_str(k->args.list[FLAG_SEED][i]);
     r->roles = roles;
     r->seeds = seeds;
-    r->expires_ms = args_has(&k->args, FLAG_EXPIRES) ? k->args.number[FLAG_EXPIRES] : TOKEN_MS;
+    r->expires_ms =
+        args_has(&k->args, FLAG_EXPIRES) ? k->args.number[FLAG_EXPIRES] : DEFAULT_TOKEN_TTL_MS;
     return r->expires_ms
                ? KITH_DONE
                : kith_usage(
@@ -161,7 +162,7 @@ static int print_token(struct kith *k, const struct token_request *r, struct byt
             operator_dir_write(&k->conn, path, buf_bytes(&text), args_has(&k->args, FLAG_FORCE));
     if (path && status == KITH_DONE)
         kith_progress("wrote %s", path);
-    if (object_wanted(k))
+    if (object_is_requested(k))
         show_token(k, r, until.s, buf_bytes(&text));
     else if (!path)
         buf_append(&k->out, text.data, text.len);

@@ -78,10 +78,10 @@ static const json_t *choose_issuer(const json_t *all, const char *name)
     struct buf names = {0};
 
     for (size_t i = 0; i < n; i++)
-        if (name ? strcmp(name, oidc_text(json_array_get(all, i), "name")) == 0 : n == 1)
+        if (name ? strcmp(name, oidc_get_string(json_array_get(all, i), "name")) == 0 : n == 1)
             return json_array_get(all, i);
     for (size_t i = 0; i < n; i++)
-        buf_printf(&names, " %s", oidc_text(json_array_get(all, i), "name"));
+        buf_printf(&names, " %s", oidc_get_string(json_array_get(all, i), "name"));
     if (n)
         kith_progress("name one of this cluster's issuers after the URL:%s", buf_cstr(&names));
     else
@@ -111,7 +111,7 @@ static int exchange_for_token(struct kith *k, const char *url, const json_t *req
     const json_t *roles = json_object_get(response, "roles");
     struct buf token = {0}, role_names = {0};
 
-    buf_str(&token, oidc_text(response, "token"));
+    buf_str(&token, oidc_get_string(response, "token"));
     int status = token.len  ? save_token(k, &token)
                  : response ? kith_failed("%s returned no token", url)
                             : KITH_FAILED;
@@ -121,8 +121,8 @@ static int exchange_for_token(struct kith *k, const char *url, const json_t *req
             buf_printf(&role_names, "%s%s", i ? ", " : "",
                        json_string_value(json_array_get(roles, i)));
     if (status == KITH_DONE)
-        kith_progress("you are logged in as %s, with the roles %s", oidc_text(response, "name"),
-                      buf_cstr(&role_names));
+        kith_progress("you are logged in as %s, with the roles %s",
+                      oidc_get_string(response, "name"), buf_cstr(&role_names));
     keys_wipe(token.data, token.len);
     buf_deinit(&token);
     buf_deinit(&role_names);

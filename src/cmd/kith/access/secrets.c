@@ -21,7 +21,7 @@ struct value {
 
 static int check_name(const struct kith *k)
 {
-    if (label_ok(bytes_str(kith_word(k, 0))))
+    if (label_is_valid(bytes_str(kith_word(k, 0))))
         return KITH_DONE;
     return kith_usage(k, "a secret's name has 1 to 63 lower case letters, digits and inner "
                          "hyphens, such as db-password");
@@ -79,19 +79,19 @@ static int read_value(struct value *ret, const struct kith *k)
 int secrets_set(struct kith *k, struct bytes name, struct bytes value)
 {
     int status;
-    const struct secret_list *peer =
+    const struct secret_list *list =
         cli_request(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST, &status);
     uint8_t wrapped_key[SEALED_KEY_BYTES];
     struct arena mem = {0};
     struct key32 key;
 
-    if (!peer)
+    if (!list)
         return status;
     randombytes_buf(key.b, sizeof(key.b));
     struct put_secret request = {.name = name,
-                                 .value = sealed_value(name, value, &key, &mem),
+                                 .value = sealed_value_make(name, value, &key, &mem),
                                  .key = bytes_of(wrapped_key, sizeof(wrapped_key))};
-    bool sealed = sealed_key(wrapped_key, &key, &peer->seal_to, /* own= */ &key);
+    bool sealed = sealed_key_make(wrapped_key, &key, &list->seal_to, /* own= */ &key);
 
     keys_wipe(&key, sizeof(key));
     status = sealed ? cli_request_show(k, WIRE_PUT_SECRET, &request, WIRE_DONE, VIEW_LIST)

@@ -67,7 +67,7 @@ static int send_archive(struct copy *c, const char *directory, const char *name)
         return KITH_FAILED;
     int status = run_remote(c, "mkdir -p -- \"$1\" && exec tar -x -o -f - -C \"$1\"", c->remote,
                             NULL, tar.fd, STDOUT_FILENO);
-    int tar_status = local_program_end(&tar, /* abandon= */ status != 0);
+    int tar_status = local_program_wait(&tar, /* abandon= */ status != 0);
 
     return status ? report_copy_failure(c, status) : tar_status;
 }
@@ -114,7 +114,7 @@ static int unpack_into(struct copy *c, const char *staging)
     if (fd >= 0)
         close(fd);
     if (status == KITH_DONE)
-        status = local_program_output(
+        status = local_program_capture(
             &output, (const char *[]){"tar", "--extract", "--force-local", "--no-same-owner",
                                       "--no-same-permissions", "--file", archive, "--directory",
                                       files, NULL});
@@ -127,9 +127,9 @@ static int unpack_into(struct copy *c, const char *staging)
 static int copy_out(struct copy *c)
 {
     const char *name = safe_basename(c, c->remote);
-    bool whole = strcmp(name, "./.") == 0 || strcmp(name, ".//") == 0;
+    bool contents_only = strcmp(name, "./.") == 0 || strcmp(name, ".//") == 0;
     struct stat st;
-    const char *target = !whole && stat(c->local, &st) == 0 && S_ISDIR(st.st_mode)
+    const char *target = !contents_only && stat(c->local, &st) == 0 && S_ISDIR(st.st_mode)
                              ? arena_printf(&c->mem, "%s/%s", c->local, name + 2)
                              : c->local;
     char *staging = arena_printf(&c->mem, "%s/.kith-cp-XXXXXX", directory_of(c, target));
@@ -142,15 +142,16 @@ static int copy_out(struct copy *c)
     int status = unpack_into(c, staging);
 
     if (status == KITH_DONE &&
-        rename(arena_printf(&c->mem, "%s/files/%s", staging, whole ? "" : name), target) != 0)
+        rename(arena_printf(&c->mem, "%s/files/%s", staging, contents_only ? "" : name), target) !=
+            0)
         status = kith_failed("cannot create %s: %s", target, strerror(errno));
-    (void)local_program_output(&output, (const char *[]){"rm", "-rf", "--", staging, NULL});
+    (void)local_program_capture(&output, (const char *[]){"rm", "-rf", "--", staging, NULL});
     buf_deinit(&output);
     return status;
 }
 
 /* As with docker cp, a local path with a colon starts with / or a dot. */
-static const char *remote_colon(const char *word)
+static const char *find_remote_colon(const char *word)
 {
     return word[0] == '/' || word[0] == '.' || word[0] == ':' ? NULL : strchr(word, ':');
 }
@@ -158,10 +159,10 @@ static const char *remote_colon(const char *word)
 int kith_cp(struct kith *k)
 {
     const char *from = kith_word(k, 0), *to = kith_word(k, 1);
-    const char *remote = remote_colon(from) ? from : to, *colon = remote_colon(remote);
+    const char *remote = find_remote_colon(from) ? from : to, *colon = find_remote_colon(remote);
     struct copy c = {.k = k, .local = remote == from ? to : from};
 
-    if (!colon || !colon[1] || remote_colon(c.local))
+    if (!colon || !colon[1] || find_remote_colon(c.local))
         return kith_usage(k, "one argument must be SERVICE:PATH, and the other a local path");
     c.remote = colon + 1;
     k->args.words_n = 1;

@@ -9,7 +9,7 @@ static int read_request(struct kith *k, struct change_volume_snapshot *request,
                         const char *snapshot)
 {
     request->volume = bytes_str(kith_word(k, 0));
-    if (!volume_reference_ok(request->volume))
+    if (!volume_ref_is_valid(request->volume))
         return kith_usage(k, "'%s': " VOLUME_NAME_RULE, kith_word(k, 0));
     if (snapshot && ulid_parse(&request->snapshot, bytes_str(snapshot)) != 0)
         return kith_usage(k,

@@ -31,7 +31,7 @@ int kith_volumes(struct kith *k)
 
 static int check_name(const struct kith *k, const char *name)
 {
-    return volume_reference_ok(bytes_str(name)) ? KITH_DONE
+    return volume_ref_is_valid(bytes_str(name)) ? KITH_DONE
                                                 : kith_usage(k, "'%s': " VOLUME_NAME_RULE, name);
 }
 
@@ -62,14 +62,14 @@ int volume_import_from_docker(struct kith *k, const char *docker_volume, struct 
 {
     const char *filter = arena_printf(&k->mem, "--filter=volume=%s", docker_volume);
     struct buf found = {0}, users = {0};
-    int status = local_program_output(
+    int status = local_program_capture(
         &found, (const char *[]){"docker", "volume", "inspect",
                                  "--format={{.Driver}} {{len .Options}} {{.Mountpoint}}", "--",
                                  docker_volume, NULL});
     static const char plain[] = "local 0 ";
 
     if (status == KITH_DONE)
-        status = local_program_output(
+        status = local_program_capture(
             &users, (const char *[]){"docker", "ps", "--format={{.Names}}", filter, NULL});
     if (status == KITH_DONE && users.len)
         status = kith_failed(
@@ -87,7 +87,7 @@ int volume_import_from_docker(struct kith *k, const char *docker_volume, struct 
     return status;
 }
 
-static struct change_volume new_volume(const struct kith *k)
+static struct change_volume make_create_request(const struct kith *k)
 {
     return (struct change_volume){.name = bytes_str(kith_word(k, 0)),
                                   .stack = bytes_or_empty(k->args.text[FLAG_STACK]),
@@ -96,7 +96,7 @@ static struct change_volume new_volume(const struct kith *k)
 
 int kith_volume_create(struct kith *k)
 {
-    struct change_volume request = new_volume(k);
+    struct change_volume request = make_create_request(k);
     int status = check_name(k, kith_word(k, 0));
 
     if (status == KITH_DONE)
@@ -106,7 +106,7 @@ int kith_volume_create(struct kith *k)
 
 int kith_volume_import(struct kith *k)
 {
-    struct change_volume request = new_volume(k);
+    struct change_volume request = make_create_request(k);
     const char *source = kith_word(k, 1);
     int status = check_name(k, kith_word(k, 0));
 

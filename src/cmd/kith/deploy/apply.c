@@ -27,7 +27,7 @@ int kith_validate(struct kith *k)
 
     if (status)
         return status;
-    if (object_wanted(k)) {
+    if (object_is_requested(k)) {
         json_t *services = json_array();
 
         for (uint32_t i = 0; i < file.count; i++)
@@ -50,7 +50,7 @@ static int wait_for_file(struct kith *k, const struct service_file *file, kith_t
 {
     struct arena mem = {0};
     struct bytes *names = arena_array(&mem, file->count, sizeof(*names));
-    struct wait wait = {.names = names, .names_n = file->count, .version = true};
+    struct wait wait = {.names = names, .names_n = file->count, .fail_on_rollback = true};
 
     for (uint32_t i = 0; i < file->count; i++)
         names[i] = file->specs[i].name;

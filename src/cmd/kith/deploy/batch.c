@@ -25,12 +25,12 @@ static int read_conditions(struct kith *k, struct batch_step *step, struct ulid 
     const char *expect = k->args.text[FLAG_EXPECT];
     const struct bytes *ids;
 
-    if (expect && !batch_file_expect(step, bytes_str(expect)))
+    if (expect && !batch_file_parse_expect(step, bytes_str(expect)))
         return kith_usage(
             k, "--expect %s: expected the version that `kith service NAME` prints, or none",
             expect);
-    if (!args_texts(&k->args, FLAG_DEPENDS, SIZE_MAX, BATCH_STEP_DEPENDS_MAX_ITEMS, &ids,
-                    &step->depends_n, &k->mem))
+    if (!args_split_list(&k->args, FLAG_DEPENDS, SIZE_MAX, BATCH_STEP_DEPENDS_MAX_ITEMS, &ids,
+                         &step->depends_n, &k->mem))
         return kith_usage(k, "--depends: at most %d commands", BATCH_STEP_DEPENDS_MAX_ITEMS);
     for (uint32_t i = 0; i < k->args.list_n[FLAG_DEPENDS]; i++) {
         if (!*k->args.list[FLAG_DEPENDS][i]) /* probably an unset shell variable */

@@ -43,8 +43,8 @@ static int change_service(struct kith *k, struct change request)
         return status;
     struct wait wait = {.names = &request.service,
                         .names_n = 1,
-                        .version = request.kind == COMMAND_KIND_ROLLBACK,
-                        .removed = request.kind == COMMAND_KIND_RM};
+                        .fail_on_rollback = request.kind == COMMAND_KIND_ROLLBACK,
+                        .until_removed = request.kind == COMMAND_KIND_RM};
 
     status = wait_for_services(&k->conn, &wait, deadline_us);
     if (status == KITH_DONE)
@@ -67,10 +67,10 @@ static bool has_dependency(const struct service_graph *graph, const char *from, 
 /* A service cannot be stopped or removed while another needs it, so its dependents go first. */
 static void order_dependents_first(struct kith *k)
 {
-    struct conn_result a = cli_request_once(k, WIRE_GET_GRAPH, &(struct get_graph){0},
-                                            cli_timeout_ms(k, CONN_TIMEOUT_MS));
+    struct conn_result res = cli_request_once(k, WIRE_GET_GRAPH, &(struct get_graph){0},
+                                              cli_timeout_ms(k, CONN_TIMEOUT_MS));
     const struct service_graph *graph =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICE_GRAPH ? a.response : NULL;
+        res.result == KITH_CLIENT_OK && res.kind == WIRE_SERVICE_GRAPH ? res.response : NULL;
     const char **words = k->args.words;
 
     for (int i = 0; i < k->args.words_n; i++) {
@@ -93,7 +93,7 @@ static int change_services(struct kith *k, struct change request)
 {
     kith_time deadline_us = clock_now_us() + cli_timeout_ms(k, WAIT_TIMEOUT_MS) * KITH_MS;
     struct bytes names[CHANGE_NAMES_MAX];
-    struct wait wait = {.names = names, .removed = request.kind == COMMAND_KIND_RM};
+    struct wait wait = {.names = names, .until_removed = request.kind == COMMAND_KIND_RM};
     int worst = KITH_DONE;
 
     if (k->args.words_n == 1)
@@ -139,7 +139,7 @@ int kith_scale(struct kith *k)
 {
     uint64_t count;
 
-    if (units_integer(bytes_str(kith_word(k, 1)), &count) || count > UINT32_MAX)
+    if (units_parse_uint(bytes_str(kith_word(k, 1)), &count) || count > UINT32_MAX)
         return kith_usage(k, "'%s' is not a count: give a whole number, such as `kith scale %s 3`",
                           kith_word(k, 1), kith_word(k, 0));
     return change_service(k, (struct change){.kind = COMMAND_KIND_SCALE, .count = (uint32_t)count});

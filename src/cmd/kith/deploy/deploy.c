@@ -83,9 +83,9 @@ static int prepare_deployment(struct kith *k, struct deploy_state *d)
     (void)compose_resolve(&d->services, &d->c, &d->project, &d->options, &resolver);
     if (local_project_report(&d->c, NOT_DEPLOYED) || pack_local_files(k, d))
         return KITH_FAILED;
-    (void)compose_deployment(&d->request, &d->c, &d->project, &d->services, &d->options);
-    deployment->origin = wire_text_make(&d->mem, bytes_str(compose_origin(&d->project, &d->mem)),
-                                        DEPLOYMENT_ORIGIN_MAX);
+    (void)compose_build_request(&d->request, &d->c, &d->project, &d->services, &d->options);
+    deployment->origin = wire_text_sanitize(
+        &d->mem, bytes_str(compose_origin(&d->project, &d->mem)), DEPLOYMENT_ORIGIN_MAX);
     deployment->adopt = d->project.named || args_has(&k->args, FLAG_ADOPT);
     deployment->remove_orphans = args_has(&k->args, FLAG_REMOVE_ORPHANS);
     return local_project_report(&d->c, NOT_DEPLOYED);
@@ -110,7 +110,7 @@ static int show_plan(struct kith *k, const struct deploy_state *d)
 
     if (!plan)
         return status;
-    if (!object_wanted(k) || args_has(&k->args, FLAG_DRY_RUN))
+    if (!object_is_requested(k) || args_has(&k->args, FLAG_DRY_RUN))
         (void)view_response(&k->out, WIRE_DEPLOY_PLAN, plan, kith_style(k, VIEW_LIST));
     status = kith_print(k);
     TREE_EACH (note, d->services.notes)
@@ -189,7 +189,8 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
         status = upload_finish(&k->uploads, &k->conn);
     if (status == KITH_DONE)
         status = upload_sync(&k->uploads, sync_volume, &k->conn);
-    d->images.work.interrupted = NULL; /* from here on, the deploy continues without this process */
+    d->images.work.interrupt_message =
+        NULL; /* from here on, the deploy continues without this process */
     if (status || !cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         return status;
     kith_progress("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);

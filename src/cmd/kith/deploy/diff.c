@@ -55,7 +55,7 @@ int kith_diff(struct kith *k)
         service_write(&proposed, &file.specs[i]);
         const char *change = classify_change(&current, &proposed);
 
-        if (object_wanted(k)) {
+        if (object_is_requested(k)) {
             json_array_append_new(list, json_pack("{s:o, s:s, s:o, s:o}", "service",
                                                   view_json_text(name), "change", change, "is",
                                                   view_json_text(bytes_str(buf_cstr(&current))),
@@ -70,7 +70,7 @@ int kith_diff(struct kith *k)
         buf_deinit(&proposed);
         arena_reset(&k->mem);
     }
-    if (object_wanted(k) && status == KITH_DONE)
+    if (object_is_requested(k) && status == KITH_DONE)
         object_show(k, list);
     else
         json_decref(list);

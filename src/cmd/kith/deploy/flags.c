@@ -72,7 +72,7 @@ static int print_choice(struct kith *k, struct flag_words words, const struct fl
     if (!flag_choose(words, who, &choice))
         return kith_failed("the flag cannot be read");
     flag_copy_text(words, &choice, text, sizeof(text));
-    json_t *json = flag_fields_choice(bytes_str(kith_word(k, 0)), &choice, bytes_str(text));
+    json_t *json = flag_choice_to_json(bytes_str(kith_word(k, 0)), &choice, bytes_str(text));
 
     if (is_table_format(k))
         safe_lines(&k->out, bytes_str(text));
@@ -101,7 +101,7 @@ int kith_flag_get(struct kith *k)
         else if ((text = match_key(word, "host")) != NULL)
             host = text;
         else if ((text = match_key(word, "at")) != NULL)
-            error = flag_text_time(bytes_str(text), &who.now_ms);
+            error = flag_text_parse_time(bytes_str(text), &who.now_ms);
         else
             error = "expected user=ID, service=NAME, host=NAME or at=TIME";
         if (error)
@@ -178,7 +178,7 @@ static int read_value(struct kith *k, const char *word, enum flag_kind kind, str
     const char *error = kind == FLAG_KIND_OBJECT ? flag_text_syntax_error(word, &k->mem) : NULL;
 
     if (!error)
-        error = flag_text_value(flag_text_node(word, &k->mem), kind, ret, &k->mem);
+        error = flag_text_parse_value(flag_text_parse_arg(word, &k->mem), kind, ret, &k->mem);
     return error ? kith_usage(k, "%.60s: %s", word, error) : KITH_DONE;
 }
 
@@ -217,13 +217,13 @@ static const char *read_setting(const char *word, struct flag_spec *spec, struct
     if ((text = match_key(word, "hosts")) || (text = match_key(word, "host")))
         return read_names(text, &r->hosts, &r->hosts_n, mem);
     if ((text = match_key(word, "share")))
-        return flag_text_percent(bytes_str(text), &r->ppm);
+        return flag_text_parse_percent(bytes_str(text), &r->ppm);
     if ((text = match_key(word, "from")))
-        return flag_text_time(bytes_str(text), &r->from_ms);
+        return flag_text_parse_time(bytes_str(text), &r->from_ms);
     if ((text = match_key(word, "until")))
-        return flag_text_time(bytes_str(text), &r->until_ms);
+        return flag_text_parse_time(bytes_str(text), &r->until_ms);
     if ((text = match_key(word, "type")))
-        return flag_text_kind(bytes_str(text), &spec->kind);
+        return flag_text_parse_kind(bytes_str(text), &spec->kind);
     if (!(text = match_key(word, "about")))
         return "expected users=, services=, hosts=, share=, from=, until=, type= or about=";
     spec->about = bytes_str(text);
@@ -276,7 +276,7 @@ int kith_flag_set(struct kith *k)
     if (is_new) /* so that malformed JSON is an error rather than a string */
         spec.kind = strspn(kith_word(k, 1), "{[")
                         ? FLAG_KIND_OBJECT
-                        : flag_text_infer_kind(flag_text_node(kith_word(k, 1), &k->mem));
+                        : flag_text_infer_kind(flag_text_parse_arg(kith_word(k, 1), &k->mem));
     for (int i = 2; kith_word(k, i); i++) {
         const char *error = read_setting(kith_word(k, i), &spec, &rule, &k->mem);
 
@@ -320,9 +320,9 @@ int kith_flag_rollout(struct kith *k)
 
     if (status || (status = read_value(k, kith_word(k, 1), spec.kind, &value)) != KITH_DONE)
         return status;
-    spec.trial = flag_text_rollout(&value);
+    spec.trial = flag_text_default_rollout(&value);
     for (uint32_t n = 0; kith_word(k, (int)n + 2); spec.trial.steps_n = ++n) {
-        const char *error = flag_text_percent(bytes_str(kith_word(k, (int)n + 2)), &steps[n]);
+        const char *error = flag_text_parse_percent(bytes_str(kith_word(k, (int)n + 2)), &steps[n]);
 
         if (error)
             return kith_usage(k, "%s: %s", kith_word(k, (int)n + 2), error);
@@ -346,7 +346,7 @@ int kith_flag_experiment(struct kith *k)
 
     for (int i = 1; status == KITH_DONE && kith_word(k, i); i++) {
         const char *share = match_key(kith_word(k, i), "share");
-        const char *error = share ? flag_text_percent(bytes_str(share), &ppm) : NULL;
+        const char *error = share ? flag_text_parse_percent(bytes_str(share), &ppm) : NULL;
 
         if (error)
             return kith_usage(k, "%s: %s", kith_word(k, i), error);

@@ -11,9 +11,9 @@ static struct bytes text_flag(const struct kith *k, enum flag_id id)
     return bytes_str(k->args.text[id] ? k->args.text[id] : "");
 }
 
-static int name_image(struct kith *k, const char *name, struct bytes *ret, struct arena *mem)
+static int make_reference(struct kith *k, const char *name, struct bytes *ret, struct arena *mem)
 {
-    *ret = image_reference_pushed(
+    *ret = image_reference_for_push(
         image_reference_owner_for(text_flag(k, FLAG_STACK), text_flag(k, FLAG_SERVICE)),
         bytes_str(name ? name : ""), mem);
     if (ret->len)
@@ -27,7 +27,7 @@ static int name_image(struct kith *k, const char *name, struct bytes *ret, struc
 static int remove_tag(struct kith *k, struct arena *mem)
 {
     struct untag_image request;
-    int status = name_image(k, kith_word(k, 0), &request.reference, mem);
+    int status = make_reference(k, kith_word(k, 0), &request.reference, mem);
 
     if (status == KITH_DONE && cli_request(k, WIRE_UNTAG_IMAGE, &request, WIRE_DONE, &status))
         kith_progress("removed the tag " BYTES_FMT, BYTES_ARG(request.reference));
@@ -37,7 +37,7 @@ static int remove_tag(struct kith *k, struct arena *mem)
 static int show_pushed(struct kith *k, struct bytes reference, struct bytes digest,
                        uint64_t sent_bytes)
 {
-    if (object_wanted(k))
+    if (object_is_requested(k))
         object_show(k, json_pack("{s:o, s:o, s:I}", "image", view_json_text(reference), "digest",
                                  view_json_text(digest), "sent_bytes", (json_int_t)sent_bytes));
     else
@@ -55,7 +55,7 @@ static int push_image(struct kith *k, struct image_work *w)
     struct image_local image;
     struct bytes reference;
     uint64_t sent_bytes;
-    int status = pushing_builder(k->args.text[FLAG_BUILDER], &builder);
+    int status = pushing_parse_builder(k->args.text[FLAG_BUILDER], &builder);
 
     if (status != KITH_DONE)
         return status;
@@ -69,8 +69,9 @@ static int push_image(struct kith *k, struct image_work *w)
               ? image_local_open_file(&image, w, source, arena_str(&w->mem, hosts.architecture))
               : image_local_open(&image, w, source, builder)))
         return kith_failed("%s", buf_cstr(&w->why));
-    status = name_image(k, args_has(&k->args, FLAG_AS) ? k->args.text[FLAG_AS] : image.files.name,
-                        &reference, &w->mem);
+    status =
+        make_reference(k, args_has(&k->args, FLAG_AS) ? k->args.text[FLAG_AS] : image.files.name,
+                       &reference, &w->mem);
     if (status == KITH_DONE)
         status = pushing_send(&k->conn, w, &image, reference, &sent_bytes);
     if (status != KITH_DONE)
@@ -81,7 +82,7 @@ static int push_image(struct kith *k, struct image_work *w)
 
 int kith_push(struct kith *k)
 {
-    struct image_work w = {.interrupted =
+    struct image_work w = {.interrupt_message =
                                "\nkith: interrupted. Run the command again to resume the push\n"};
 
     if (args_has(&k->args, FLAG_STACK) && args_has(&k->args, FLAG_SERVICE))

@@ -85,7 +85,7 @@ void stacks_show_services(struct kith *k, const struct stack_info *stack)
     struct view_table_style style = {
         .titles = true, .wide = k->args.format == VIEW_WIDE, .colours = terminal_has_colours()};
 
-    if (!object_wanted(k)) {
+    if (!object_is_requested(k)) {
         view_table_print(&k->out, &stack_service_columns,
                          (struct wire_list){(const uint8_t *)stack->services, stack->services_n},
                          style);
@@ -94,6 +94,6 @@ void stacks_show_services(struct kith *k, const struct stack_info *stack)
     json_t *all = json_array();
 
     for (uint32_t i = 0; i < stack->services_n; i++)
-        json_array_append_new(all, columns_object(&stack_service_columns, &stack->services[i]));
+        json_array_append_new(all, columns_to_json(&stack_service_columns, &stack->services[i]));
     object_show(k, all);
 }

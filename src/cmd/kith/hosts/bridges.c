@@ -10,9 +10,9 @@
 #include "formats/view/rfc3339.h"
 #include "formats/view/view_yaml.h"
 
-#define LABEL          "KITH BRIDGE"
-#define TOKEN_MS       INT64_C(3600000)
-#define TOKEN_FILE_MAX 65536 /* bytes */
+#define TOKEN_ARMOR_LABEL "KITH BRIDGE"
+#define TOKEN_LIFETIME_MS INT64_C(3600000)
+#define TOKEN_FILE_MAX    65536 /* bytes */
 
 int kith_bridges(struct kith *k)
 {
@@ -25,11 +25,11 @@ int kith_bridges(struct kith *k)
 static int read_flags(struct kith *k, const struct bytes **exports, uint32_t *exports_n,
                       const struct bytes **gateways, uint32_t *gateways_n)
 {
-    if (!args_texts(&k->args, FLAG_EXPORT, INVITE_BRIDGE_EXPORTS_MAX, BRIDGE_ROW_OWN_MAX_ITEMS,
-                    exports, exports_n, &k->mem))
+    if (!args_split_list(&k->args, FLAG_EXPORT, INVITE_BRIDGE_EXPORTS_MAX, BRIDGE_ROW_OWN_MAX_ITEMS,
+                         exports, exports_n, &k->mem))
         return kith_usage(k, "--export: at most %d services", BRIDGE_ROW_OWN_MAX_ITEMS);
-    if (!args_texts(&k->args, FLAG_GATEWAY, INVITE_BRIDGE_GATEWAYS_MAX, BRIDGE_ROW_OWN_MAX_ITEMS,
-                    gateways, gateways_n, &k->mem))
+    if (!args_split_list(&k->args, FLAG_GATEWAY, INVITE_BRIDGE_GATEWAYS_MAX,
+                         BRIDGE_ROW_OWN_MAX_ITEMS, gateways, gateways_n, &k->mem))
         return kith_usage(k, "--gateway: up to %d addresses", BRIDGE_ROW_OWN_MAX_ITEMS);
     return KITH_DONE;
 }
@@ -58,13 +58,13 @@ static int print_token(struct kith *k, const struct bridge_invited *response, co
                "secret.\n"
                "On that cluster, run: kith bridge join FILE\n",
                name, until.s);
-    armor_write(&text, LABEL, buf_bytes(&encoded));
+    armor_write(&text, TOKEN_ARMOR_LABEL, buf_bytes(&encoded));
     if (path)
         status =
             operator_dir_write(&k->conn, path, buf_bytes(&text), args_has(&k->args, FLAG_FORCE));
     if (path && status == KITH_DONE)
         kith_progress("wrote %s", path);
-    if (object_wanted(k))
+    if (object_is_requested(k))
         object_show(k, json_pack("{s:s, s:s, s:o}", "name", name, "expires", until.s,
                                  path ? "file" : "token",
                                  view_json_text(path ? bytes_str(path) : buf_bytes(&text))));
@@ -109,11 +109,11 @@ int kith_bridge_new(struct kith *k)
     if (args_has(&k->args, FLAG_EXPIRES) && !k->args.number[FLAG_EXPIRES])
         return kith_usage(k, "--expires: an invitation must expire: give a duration such as 1h");
     identity_random(&secret, sizeof(secret));
-    keys_sign_pair(&pair, &secret);
+    keys_make_sign_pair(&pair, &secret);
     request.invite = pair.public_key;
     request.expires_ms =
         clock_wall_us() / KITH_MS +
-        (args_has(&k->args, FLAG_EXPIRES) ? k->args.number[FLAG_EXPIRES] : TOKEN_MS);
+        (args_has(&k->args, FLAG_EXPIRES) ? k->args.number[FLAG_EXPIRES] : TOKEN_LIFETIME_MS);
     const struct bridge_invited *response =
         cli_request(k, WIRE_INVITE_BRIDGE, &request, WIRE_BRIDGE_INVITED, &status);
 
@@ -150,8 +150,8 @@ int kith_bridge_join(struct kith *k)
     struct join_bridge request = {0};
     int status = credentials_read_file(&text, path, TOKEN_FILE_MAX);
 
-    if (status == KITH_DONE &&
-        (armor_read(&token, LABEL, buf_bytes(&text)) || token.len > JOIN_BRIDGE_TOKEN_MAX))
+    if (status == KITH_DONE && (armor_read(&token, TOKEN_ARMOR_LABEL, buf_bytes(&text)) ||
+                                token.len > JOIN_BRIDGE_TOKEN_MAX))
         status = kith_failed("%s is not a token from `kith bridge new`, or it is incomplete", path);
     if (status == KITH_DONE)
         status = send_join_request(k, buf_bytes(&token), &request);
@@ -169,18 +169,20 @@ int kith_bridge_export_here(struct kith *k)
 
     if (request.name.len > EXPORT_BRIDGE_NAME_MAX)
         return kith_usage(k, "NAME must be a cluster that `kith bridges` shows");
-    if (!args_texts(&k->args, FLAG_EXPORT, EXPORT_BRIDGE_SERVICES_MAX,
-                    EXPORT_BRIDGE_SERVICES_MAX_ITEMS, &request.services, &request.services_n,
-                    &k->mem) ||
-        !args_texts(&k->args, FLAG_KEYS, EXPORT_BRIDGE_KEYS_MAX, EXPORT_BRIDGE_KEYS_MAX_ITEMS,
-                    &request.keys, &request.keys_n, &k->mem) ||
-        !args_texts(&k->args, FLAG_TOPICS, EXPORT_BRIDGE_TOPICS_MAX, EXPORT_BRIDGE_TOPICS_MAX_ITEMS,
-                    &request.topics, &request.topics_n, &k->mem) ||
-        !args_texts(&k->args, FLAG_STREAMS, EXPORT_BRIDGE_STREAMS_MAX,
-                    EXPORT_BRIDGE_STREAMS_MAX_ITEMS, &request.streams, &request.streams_n,
-                    &k->mem) ||
-        !args_texts(&k->args, FLAG_QUEUES, EXPORT_BRIDGE_QUEUES_MAX, EXPORT_BRIDGE_QUEUES_MAX_ITEMS,
-                    &request.queues, &request.queues_n, &k->mem))
+    if (!args_split_list(&k->args, FLAG_EXPORT, EXPORT_BRIDGE_SERVICES_MAX,
+                         EXPORT_BRIDGE_SERVICES_MAX_ITEMS, &request.services, &request.services_n,
+                         &k->mem) ||
+        !args_split_list(&k->args, FLAG_KEYS, EXPORT_BRIDGE_KEYS_MAX, EXPORT_BRIDGE_KEYS_MAX_ITEMS,
+                         &request.keys, &request.keys_n, &k->mem) ||
+        !args_split_list(&k->args, FLAG_TOPICS, EXPORT_BRIDGE_TOPICS_MAX,
+                         EXPORT_BRIDGE_TOPICS_MAX_ITEMS, &request.topics, &request.topics_n,
+                         &k->mem) ||
+        !args_split_list(&k->args, FLAG_STREAMS, EXPORT_BRIDGE_STREAMS_MAX,
+                         EXPORT_BRIDGE_STREAMS_MAX_ITEMS, &request.streams, &request.streams_n,
+                         &k->mem) ||
+        !args_split_list(&k->args, FLAG_QUEUES, EXPORT_BRIDGE_QUEUES_MAX,
+                         EXPORT_BRIDGE_QUEUES_MAX_ITEMS, &request.queues, &request.queues_n,
+                         &k->mem))
         return kith_usage(k, "too many names, or the names are too long");
     return cli_request_show(k, WIRE_EXPORT_BRIDGE, &request, WIRE_DONE, VIEW_LIST);
 }
@@ -204,7 +206,7 @@ int kith_bridge_rm(struct kith *k)
 int kith_bridge_probe(struct kith *k)
 {
     struct probe_bridge request = {.name = bytes_str(kith_word(k, 0) + 1)};
-    bool good = true;
+    bool all_reached = true;
     int status;
 
     if (request.name.len > PROBE_BRIDGE_NAME_MAX)
@@ -216,8 +218,8 @@ int kith_bridge_probe(struct kith *k)
         return status;
     /* Each of `ways` is the result for one route to the other cluster. */
     for (uint32_t i = 0; i < response->ways_n; i++)
-        good = good && response->ways[i].reached;
+        all_reached = all_reached && response->ways[i].reached;
     view_response(&k->out, WIRE_BRIDGE_PROBED, response, kith_style(k, VIEW_LIST));
     status = kith_print(k);
-    return status != KITH_DONE ? status : good ? KITH_DONE : KITH_FAILED;
+    return status != KITH_DONE ? status : all_reached ? KITH_DONE : KITH_FAILED;
 }

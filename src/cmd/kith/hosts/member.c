@@ -15,12 +15,12 @@ int kith_join(struct kith *k)
 /* Warns about data that will be unavailable after this host leaves. `kith drain` would have moved the data. */
 static void warn_of_stranded_data(struct kith *k)
 {
-    struct conn_result a =
+    struct conn_result reply =
         cli_request_once(k, WIRE_GET_INFO, &(struct get_info){0}, DATA_TIMEOUT_MS);
 
-    if (a.result != KITH_CLIENT_OK || a.kind != WIRE_INFO)
+    if (reply.result != KITH_CLIENT_OK || reply.kind != WIRE_INFO)
         return;
-    struct ulid_text id = ulid_text(&((const struct info *)a.response)->id);
+    struct ulid_text id = ulid_text(&((const struct info *)reply.response)->id);
 
     if (shutdown_warn_of_data(&k->conn, id.s))
         kith_progress("run `kith drain` before a host leaves, to move its data to other hosts");
@@ -43,19 +43,19 @@ int kith_leave(struct kith *k)
 int halt_all(struct kith *k)
 {
     kith_time deadline_us = clock_now_us() + cli_timeout_ms(k, SHUTDOWN_TIMEOUT_MS) * KITH_MS;
-    bool daemons = !args_has(&k->args, FLAG_KEEP_DAEMONS);
+    bool stop_daemons = !args_has(&k->args, FLAG_KEEP_DAEMONS);
     struct change request = {
-        .id = connection_new_id(), .kind = COMMAND_KIND_STOP_ALL, .daemons = daemons};
+        .id = connection_new_id(), .kind = COMMAND_KIND_STOP_ALL, .daemons = stop_daemons};
     struct shutdown_daemons others = {0};
     int status = KITH_DONE;
 
-    if (daemons)
+    if (stop_daemons)
         status = shutdown_list_daemons(&others, &k->conn);
     if (status == KITH_DONE)
         status = cli_request_show(k, WIRE_CHANGE, &request, WIRE_CHANGED, VIEW_ONE);
     if (status == KITH_DONE)
         status = shutdown_await_services(&k->conn, deadline_us);
-    if (status == KITH_DONE && daemons)
+    if (status == KITH_DONE && stop_daemons)
         status = shutdown_await_daemons(&k->conn, &others, deadline_us);
     arena_deinit(&others.mem);
     return status;

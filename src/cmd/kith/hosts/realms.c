@@ -8,7 +8,7 @@ static int report_bad_name(struct kith *k)
 }
 
 /* Returns false if an argument is too long. */
-static bool read_words(const struct kith *k, struct bytes *name, struct bytes *bridge)
+static bool read_name_args(const struct kith *k, struct bytes *name, struct bytes *bridge)
 {
     const char *cluster = kith_word(k, 1);
 
@@ -32,20 +32,21 @@ int kith_standby_new(struct kith *k)
 {
     struct put_realm request = {0};
 
-    if (!read_words(k, &request.name, &request.bridge))
+    if (!read_name_args(k, &request.name, &request.bridge))
         return kith_usage(k, "expected NAME CLUSTER: a name for the realm, and a cluster that "
                              "`kith bridges` shows");
-    if (!args_texts(&k->args, FLAG_SERVICES, PUT_REALM_SERVICES_MAX, PUT_REALM_SERVICES_MAX_ITEMS,
-                    &request.services, &request.services_n, &k->mem))
+    if (!args_split_list(&k->args, FLAG_SERVICES, PUT_REALM_SERVICES_MAX,
+                         PUT_REALM_SERVICES_MAX_ITEMS, &request.services, &request.services_n,
+                         &k->mem))
         return kith_usage(k, "--services: up to %d names", PUT_REALM_SERVICES_MAX_ITEMS);
-    if (!args_texts(&k->args, FLAG_KEYS, PUT_REALM_KEYS_MAX, PUT_REALM_KEYS_MAX_ITEMS,
-                    &request.keys, &request.keys_n, &k->mem))
+    if (!args_split_list(&k->args, FLAG_KEYS, PUT_REALM_KEYS_MAX, PUT_REALM_KEYS_MAX_ITEMS,
+                         &request.keys, &request.keys_n, &k->mem))
         return kith_usage(k, "--keys: up to %d key prefixes", PUT_REALM_KEYS_MAX_ITEMS);
-    if (!args_texts(&k->args, FLAG_QUEUES, PUT_REALM_QUEUES_MAX, PUT_REALM_QUEUES_MAX_ITEMS,
-                    &request.queues, &request.queues_n, &k->mem))
+    if (!args_split_list(&k->args, FLAG_QUEUES, PUT_REALM_QUEUES_MAX, PUT_REALM_QUEUES_MAX_ITEMS,
+                         &request.queues, &request.queues_n, &k->mem))
         return kith_usage(k, "--queues: up to %d names", PUT_REALM_QUEUES_MAX_ITEMS);
-    if (!args_texts(&k->args, FLAG_ROLES, PUT_REALM_ROLES_MAX, PUT_REALM_ROLES_MAX_ITEMS,
-                    &request.roles, &request.roles_n, &k->mem))
+    if (!args_split_list(&k->args, FLAG_ROLES, PUT_REALM_ROLES_MAX, PUT_REALM_ROLES_MAX_ITEMS,
+                         &request.roles, &request.roles_n, &k->mem))
         return kith_usage(k, "--roles: up to %d names", PUT_REALM_ROLES_MAX_ITEMS);
     /* `third` is the third cluster that automatic failover needs as a witness. */
     request.third = bytes_str(k->args.text[FLAG_AUTO] ? k->args.text[FLAG_AUTO] : "");
@@ -58,7 +59,7 @@ int kith_standby_accept(struct kith *k)
 {
     struct put_realm request = {.stands_by = true};
 
-    if (!read_words(k, &request.name, &request.bridge))
+    if (!read_name_args(k, &request.name, &request.bridge))
         return kith_usage(k, "expected NAME CLUSTER: the realm's name in that cluster, and a "
                              "cluster that `kith bridges` shows");
     return cli_request_show(k, WIRE_PUT_REALM, &request, WIRE_DONE, VIEW_LIST);
@@ -68,7 +69,7 @@ int kith_standby_rm(struct kith *k)
 {
     struct drop_realm request = {0};
 
-    if (!read_words(k, &request.name, /* bridge= */ NULL))
+    if (!read_name_args(k, &request.name, /* bridge= */ NULL))
         return report_bad_name(k);
     return cli_request_show(k, WIRE_DROP_REALM, &request, WIRE_DONE, VIEW_LIST);
 }
@@ -79,7 +80,7 @@ int kith_takeover(struct kith *k)
     struct take_realm request = {.lost = args_has(&k->args, FLAG_LOST),
                                  .drill_ms = drill ? k->args.number[FLAG_DRILL] : 0};
 
-    if (!read_words(k, &request.name, /* bridge= */ NULL))
+    if (!read_name_args(k, &request.name, /* bridge= */ NULL))
         return report_bad_name(k);
     if (drill && request.drill_ms <= 0)
         return kith_usage(k, "--drill: expected a duration such as 10m");
@@ -93,7 +94,7 @@ int kith_verify(struct kith *k)
     struct get_realms request = {0};
     int status;
 
-    if (!read_words(k, &request.name, /* bridge= */ NULL))
+    if (!read_name_args(k, &request.name, /* bridge= */ NULL))
         return report_bad_name(k);
     const struct realm_list *response =
         cli_request(k, WIRE_GET_REALMS, &request, WIRE_REALM_LIST, &status);

@@ -65,7 +65,7 @@ int kith_cluster_place(struct kith *k)
         return status;
     statement.cluster = keys.cluster;
     place_body_encode(&body, &statement);
-    keys_sign_pair(&issuer, &keys.issuer_seed);
+    keys_make_sign_pair(&issuer, &keys.issuer_seed);
     keys_sign(signature, SIGNATURE_CONTEXT, buf_bytes(&body), &issuer);
     keys_wipe(&issuer, sizeof(issuer));
     keys_wipe(&keys, sizeof(keys));

@@ -17,7 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define HEALTH_MS 60000
+#define HEALTH_TIMEOUT_MS 60000
 
 static const char *const actions[] = {[PROVISION_UNCHANGED] = "unchanged",
                                       [PROVISION_JOINED] = "joined",
@@ -50,8 +50,8 @@ static const char *create_keys(void *user)
     return cluster_id(s);
 }
 
-static void token_for_host(void *user, struct buf *out, const struct bytes *seeds, uint32_t seeds_n,
-                           bool founder)
+static void issue_host_token(void *user, struct buf *out, const struct bytes *seeds,
+                             uint32_t seeds_n, bool founder)
 {
     const struct setup *s = user;
     struct buf encoded = {0};
@@ -110,7 +110,7 @@ static int print_result(struct kith *k, const struct provision *p, kith_time too
     }
     buf_printf(&k->out, "Context %s is ready after %.1f s, of which apt took %.1f s.\n",
                k->context.name, seconds, apt_seconds);
-    if (object_wanted(k)) {
+    if (object_is_requested(k)) {
         buf_reset(&k->out);
         object_show(k, json_pack("{s:s, s:s?, s:O, s:f, s:f}", "context", k->context.name,
                                  "cluster", p->cluster, "hosts", hosts, "seconds", seconds,
@@ -145,11 +145,12 @@ static int setup_hosts(struct kith *k)
 {
     struct setup s = {.k = k};
 
-    s.provision = (struct provision){.context = &k->context,
-                                     .bind = k->args.text[FLAG_BIND],
-                                     .force = args_has(&k->args, FLAG_FORCE),
-                                     .health_us = cli_timeout_ms(k, HEALTH_MS) * KITH_MS,
-                                     .hooks = {print_progress, create_keys, token_for_host, &s}};
+    s.provision =
+        (struct provision){.context = &k->context,
+                           .bind = k->args.text[FLAG_BIND],
+                           .force = args_has(&k->args, FLAG_FORCE),
+                           .health_timeout_us = cli_timeout_ms(k, HEALTH_TIMEOUT_MS) * KITH_MS,
+                           .hooks = {print_progress, create_keys, issue_host_token, &s}};
     if (args_has(&k->args, FLAG_NAME) || args_has(&k->args, FLAG_ADDR))
         return kith_usage(
             k,
@@ -203,7 +204,7 @@ int kith_setup(struct kith *k)
 
 /* ---- `kith remote`, on a host ---- */
 
-static int remote_dial(struct kith *k)
+static int run_dial_step(struct kith *k)
 {
     const char *addresses[CONTEXTS_HOSTS_MAX];
 
@@ -220,7 +221,7 @@ static int remote_dial(struct kith *k)
 }
 
 /* Reads two or three NUL-separated fields from stdin. They are described in client/remote/provision.c. */
-static int remote_join(struct kith *k)
+static int run_join_step(struct kith *k)
 {
     struct buf input = {0};
     const char *fields[3] = {0};
@@ -243,7 +244,7 @@ static int remote_join(struct kith *k)
     return status;
 }
 
-static int remote_ports(void)
+static int run_ports_step(void)
 {
     struct buf why = {0};
     int status = port_check_serve(&why) ? KITH_DONE : kith_failed("%s", buf_cstr(&why));
@@ -257,11 +258,11 @@ int kith_remote(struct kith *k)
     const char *step = kith_word(k, 0);
 
     if (strcmp(step, "dial") == 0)
-        return remote_dial(k);
+        return run_dial_step(k);
     if (strcmp(step, "join") == 0)
-        return remote_join(k);
+        return run_join_step(k);
     if (strcmp(step, "ports") == 0)
-        return remote_ports();
+        return run_ports_step();
     if (strcmp(step, "addresses") != 0)
         return kith_usage(k, "there is no step '%s'", step);
     bind_choice_list(&k->out);

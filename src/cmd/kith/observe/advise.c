@@ -77,7 +77,7 @@ static int advise_service(struct advise *a, const struct service_info *s, json_t
     right_sizing_add_to_total(&a->total, &sizing);
     if (args_has(&a->k->args, FLAG_FILE))
         right_sizing_print_file(&a->k->out, &sizing);
-    else if (object_wanted(a->k))
+    else if (object_is_requested(a->k))
         json_array_append_new(list, right_sizing_json(&sizing));
     else
         right_sizing_print_row(&a->k->out, &sizing);
@@ -92,9 +92,9 @@ static void show_disks(const struct advise *a, json_t *list)
         const struct history_values *response = query_host(
             a->k, right_sizing_disk_query(clock_wall_us() / KITH_MS, &a->k->mem), a->hosts[i]);
 
-        if (!response || !right_sizing_disk(&full, response, &a->k->mem))
+        if (!response || !right_sizing_forecast_disk(&full, response, &a->k->mem))
             continue;
-        if (object_wanted(a->k))
+        if (object_is_requested(a->k))
             json_array_append_new(list, right_sizing_disk_json(a->hosts[i]->name, &full));
         else
             right_sizing_print_disk(&a->k->out, a->hosts[i]->name, &full);
@@ -115,7 +115,7 @@ int kith_advise(struct kith *k)
         return status;
     json_t *list = json_array();
 
-    if (!file && !object_wanted(k))
+    if (!file && !object_is_requested(k))
         right_sizing_print_titles(&k->out);
     for (uint32_t i = 0; i < all->services_n; i++) {
         const struct service_info *s = fetch_service(k, all->services[i].name);
@@ -127,11 +127,11 @@ int kith_advise(struct kith *k)
         fputs("kith: nothing to change: the resource requests fit, or there is less than a day "
               "of history\n",
               stderr);
-    if (!file && !object_wanted(k))
+    if (!file && !object_is_requested(k))
         right_sizing_print_total(&k->out, &a.total);
     if (!word && !file)
         show_disks(&a, list);
-    if (object_wanted(k) && !file)
+    if (object_is_requested(k) && !file)
         object_show(k, list);
     else
         json_decref(list);

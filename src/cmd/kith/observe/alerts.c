@@ -11,7 +11,7 @@
 
 /* ---- listing ---- */
 
-static int follow_alerts(struct kith *k, struct view_alerts_seen *p)
+static int follow_alerts(struct kith *k, struct view_alerts_seen *seen)
 {
     static const struct get_alerts request = {.all = true};
     int status = KITH_DONE;
@@ -26,11 +26,11 @@ static int follow_alerts(struct kith *k, struct view_alerts_seen *p)
             return status;
         struct alert_info *changed = arena_array(&k->mem, all->alerts_n, sizeof(*changed));
         struct alert_list list = {.alerts = changed,
-                                  .alerts_n = view_alerts_changed(p, all, changed)};
+                                  .alerts_n = view_alerts_list_changed(seen, all, changed)};
 
         if (!list.alerts_n)
             continue;
-        view_response(&k->out, WIRE_ALERT_LIST, &list, kith_style(k, VIEW_MORE));
+        view_response(&k->out, WIRE_ALERT_LIST, &list, kith_style(k, VIEW_STREAM));
         status = kith_print(k);
     }
     return status;
@@ -47,13 +47,13 @@ int kith_alerts(struct kith *k)
 
     if (!list)
         return status;
-    bool titles = k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE;
+    bool is_table = k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE;
 
-    if (!list->alerts_n && titles && !follows)
+    if (!list->alerts_n && is_table && !follows)
         kith_progress("no alerts are firing");
     else
         view_response(&k->out, WIRE_ALERT_LIST, list,
-                      kith_style(k, follows && !titles ? VIEW_MORE : VIEW_LIST));
+                      kith_style(k, follows && !is_table ? VIEW_STREAM : VIEW_LIST));
     status = kith_print(k);
     if (!follows || status)
         return status;
@@ -62,8 +62,8 @@ int kith_alerts(struct kith *k)
                        &status);
     if (!list)
         return status;
-    view_alerts_changed(&printed, list,
-                        arena_array(&k->mem, list->alerts_n, sizeof(struct alert_info)));
+    view_alerts_list_changed(&printed, list,
+                             arena_array(&k->mem, list->alerts_n, sizeof(struct alert_info)));
     return follow_alerts(k, &printed);
 }
 
@@ -97,14 +97,14 @@ static int request_and_warn(struct kith *k, enum wire_kind kind, const void *req
 }
 
 /* A mark_alert request acknowledges an alert, or starts or ends a silence. */
-static int send_mark(struct kith *k, const struct mark_alert *request)
+static int send_mark_alert(struct kith *k, const struct mark_alert *request)
 {
     return request_and_warn(k, WIRE_MARK_ALERT, request);
 }
 
 int kith_alerts_ack(struct kith *k)
 {
-    return send_mark(
+    return send_mark_alert(
         k, &(struct mark_alert){.ack = bytes_str(kith_word(k, 0)), .by = operator_name(k)});
 }
 
@@ -114,18 +114,18 @@ int kith_alerts_silence(struct kith *k)
     struct mark_alert request = {.silence = bytes_str(kith_word(k, 0)),
                                  .why = why ? bytes_str(why) : (struct bytes){0},
                                  .by = operator_name(k)};
-    int64_t for_us = 0;
+    int64_t duration_us = 0;
 
-    if (time && (units_duration_us(bytes_str(time), &for_us) || for_us < KITH_SEC ||
-                 for_us / KITH_MS > UINT32_MAX))
+    if (time && (units_parse_duration_us(bytes_str(time), &duration_us) || duration_us < KITH_SEC ||
+                 duration_us / KITH_MS > UINT32_MAX))
         return kith_usage(k, "'%s' is not a duration: use 30m, 2h or 7d, up to 49d", time);
-    request.for_ms = (uint32_t)(for_us / KITH_MS);
-    return send_mark(k, &request);
+    request.for_ms = (uint32_t)(duration_us / KITH_MS);
+    return send_mark_alert(k, &request);
 }
 
 int kith_alerts_unsilence(struct kith *k)
 {
-    return send_mark(k, &(struct mark_alert){.end = bytes_str(kith_word(k, 0))});
+    return send_mark_alert(k, &(struct mark_alert){.end = bytes_str(kith_word(k, 0))});
 }
 
 int kith_alerts_silences(struct kith *k)
@@ -146,7 +146,7 @@ static int load_rule_file(struct kith *k, struct alert_rules *ret, struct arena 
     return files_read_other(kith_word(k, 0), read_rules, ret, mem, "the rules were not changed");
 }
 
-static int show_file(struct kith *k)
+static int show_rules_as_file(struct kith *k)
 {
     int status;
     const struct alert_rule_list *list =
@@ -191,7 +191,7 @@ int kith_alerts_rules(struct kith *k)
     struct arena mem = {0}; /* the file must outlive resets of k->mem */
 
     if (!kith_word(k, 0))
-        return args_has(&k->args, FLAG_FILE) ? show_file(k) : show_rules(k);
+        return args_has(&k->args, FLAG_FILE) ? show_rules_as_file(k) : show_rules(k);
     int status = load_rule_file(k, &request.rules, &mem);
 
     if (status == KITH_DONE)

@@ -8,9 +8,9 @@
 
 #include <string.h>
 
-#define DAY_MS       (24 * INT64_C(3600000))
-#define SINCE_MS     (2 * DAY_MS) /* retention of per-minute history */
-#define SINCE_MAX_MS (60 * DAY_MS)
+#define DAY_MS           (24 * INT64_C(3600000))
+#define DEFAULT_SINCE_MS (2 * DAY_MS) /* retention of per-minute history */
+#define SINCE_MAX_MS     (60 * DAY_MS)
 
 static int query_hosts(struct kith *k, struct backtest *b, int64_t from_ms)
 {
@@ -40,7 +40,7 @@ static int show_result(struct kith *k, const struct backtest *b)
             "there is no load history of " BYTES_FMT
             " by %s in that period: see docs/guides/deploy/autoscaling.md for the metrics used",
             BYTES_ARG(b->spec->name), scale_by_name(b->scale.by));
-    if (object_wanted(k))
+    if (object_is_requested(k))
         object_show(k, backtest_json(b, &result));
     else
         backtest_print(&k->out, b, &result);
@@ -78,7 +78,7 @@ static bool rewrite_as_scale(struct kith *k)
 {
     uint64_t count;
 
-    if (units_integer(bytes_str(kith_word(k, 0)), &count))
+    if (units_parse_uint(bytes_str(kith_word(k, 0)), &count))
         return false;
     k->args.words[1] = k->args.words[0];
     k->args.words[0] = "backtest";
@@ -89,7 +89,7 @@ static bool rewrite_as_scale(struct kith *k)
 int kith_backtest(struct kith *k)
 {
     int64_t since_ms =
-        args_has(&k->args, FLAG_SINCE) ? (int64_t)k->args.number[FLAG_SINCE] : SINCE_MS;
+        args_has(&k->args, FLAG_SINCE) ? (int64_t)k->args.number[FLAG_SINCE] : DEFAULT_SINCE_MS;
     struct backtest b = {0};
     struct arena mem = {0};
     int status;

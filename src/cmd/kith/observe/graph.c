@@ -6,10 +6,10 @@
 #include "formats/view/graph_tree.h"
 
 #define CHECK_TIMEOUT_MS                                                                           \
-    (2 * 60 * 1000)       /* The daemon responds earlier, after the check's own timeout. */
-#define RESULTS_SHOWN 10u /* in a table, without -n */
+    (2 * 60 * 1000)             /* The daemon responds earlier, after the check's own timeout. */
+#define DEFAULT_RESULT_ROWS 10u /* in a table, without -n */
 
-static struct bytes word_or_none(const struct kith *k, int i)
+static struct bytes arg_or_empty(const struct kith *k, int i)
 {
     return bytes_str(i < k->args.words_n ? kith_word(k, i) : "");
 }
@@ -30,13 +30,13 @@ int kith_graph(struct kith *k)
     struct service_graph graph = *all;
     struct view_style style = kith_style(k, VIEW_ONE);
 
-    if (k->args.words_n && !graph_tree_subgraph(&graph, all, word_or_none(k, 0), &k->mem)) {
+    if (k->args.words_n && !graph_tree_subgraph(&graph, all, arg_or_empty(k, 0), &k->mem)) {
         status = kith_failed("there is no service %s", kith_word(k, 0));
         cli_suggest_names(k);
         return status;
     }
     if (args_has(&k->args, FLAG_DOT))
-        view_dot(&k->out, &graph);
+        view_write_dot(&k->out, &graph);
     else if (k->args.format == VIEW_TABLE)
         graph_tree_draw(&k->out, &graph,
                         (struct graph_tree_style){terminal_has_utf8(), style.colours});
@@ -53,7 +53,7 @@ int kith_graph_versions(struct kith *k)
 
 int kith_graph_diff(struct kith *k)
 {
-    struct get_graph_diff request = {.from = word_or_none(k, 0), .to = word_or_none(k, 1)};
+    struct get_graph_diff request = {.from = arg_or_empty(k, 0), .to = arg_or_empty(k, 1)};
 
     return cli_request_show(k, WIRE_GET_GRAPH_DIFF, &request, WIRE_GRAPH_DIFF, VIEW_ONE);
 }
@@ -62,7 +62,7 @@ int kith_impact(struct kith *k)
 {
     int status;
     const struct impact_list *response =
-        cli_request(k, WIRE_GET_IMPACT, &(struct get_impact){.name = word_or_none(k, 0)},
+        cli_request(k, WIRE_GET_IMPACT, &(struct get_impact){.name = arg_or_empty(k, 0)},
                     WIRE_IMPACT_LIST, &status);
 
     if (!response)
@@ -80,14 +80,14 @@ int kith_health(struct kith *k)
 {
     int status;
     const struct health_report *response =
-        cli_request(k, WIRE_GET_HEALTH, &(struct get_health){.of = word_or_none(k, 0)},
+        cli_request(k, WIRE_GET_HEALTH, &(struct get_health){.of = arg_or_empty(k, 0)},
                     WIRE_HEALTH_REPORT, &status);
 
     if (!response)
         return status;
     struct health_report report = *response;
     bool limited = args_has(&k->args, FLAG_LIMIT);
-    uint64_t limit = limited ? (uint64_t)k->args.number[FLAG_LIMIT] : RESULTS_SHOWN;
+    uint64_t limit = limited ? (uint64_t)k->args.number[FLAG_LIMIT] : DEFAULT_RESULT_ROWS;
 
     if ((limited || k->args.format == VIEW_TABLE) && report.results_n > limit)
         report.results_n = (uint32_t)limit;

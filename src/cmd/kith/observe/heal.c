@@ -12,14 +12,14 @@ int kith_heal(struct kith *k)
 
     if (!list)
         return status;
-    bool titles = k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE;
+    bool is_table = k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE;
 
-    if (list->heals_n || !titles)
+    if (list->heals_n || !is_table)
         view_response(&k->out, WIRE_HEAL_LIST, list, kith_style(k, VIEW_LIST));
     status = kith_print(k);
-    if (titles && !list->on)
+    if (is_table && !list->on)
         kith_progress("auto-remediation is off: `kith heal on` turns it on");
-    else if (titles && !list->heals_n)
+    else if (is_table && !list->heals_n)
         kith_progress("nothing needs remediation%s",
                       request.all ? ", and there were no earlier runs" : "");
     return status;

@@ -92,7 +92,7 @@ static int print_events(struct kith *k, struct get_events *request, enum view_sh
     if (response->dropped && request->after)
         kith_progress("kith: skipped %llu events that this host no longer keeps",
                       (unsigned long long)response->dropped);
-    if (response->events_n || shape != VIEW_MORE)
+    if (response->events_n || shape != VIEW_STREAM)
         view_response(&k->out, WIRE_EVENTS, response, kith_style(k, shape));
     if (response->events_n)
         request->after = response->events[response->events_n - 1].position;
@@ -103,15 +103,15 @@ int kith_events(struct kith *k)
 {
     struct get_events request = {.limit = (uint32_t)k->args.number[FLAG_LIMIT], .newest = true};
     bool follow = args_has(&k->args, FLAG_FOLLOW);
-    bool titles = k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE;
-    int status = print_events(k, &request, follow && !titles ? VIEW_MORE : VIEW_LIST);
+    bool is_table = k->args.format == VIEW_TABLE || k->args.format == VIEW_WIDE;
+    int status = print_events(k, &request, follow && !is_table ? VIEW_STREAM : VIEW_LIST);
 
     request.limit = 0;
     request.newest = false;
     while (follow && status == KITH_DONE) {
         arena_reset(&k->mem);
         connection_pause();
-        status = print_events(k, &request, VIEW_MORE);
+        status = print_events(k, &request, VIEW_STREAM);
     }
     return status;
 }

@@ -19,7 +19,7 @@ static int find_history(struct kith *k, struct get_history query, struct history
 {
     const char *subject = kith_word(k, 0), *metric = kith_word(k, 1);
     int status =
-        history_query_find(ret, &k->conn, history_query_selector(subject, metric, &k->mem), query);
+        history_query_find(ret, &k->conn, history_parse_selector(subject, metric, &k->mem), query);
 
     if (status != KITH_DONE || ret->series_n)
         return status;
@@ -47,19 +47,19 @@ int kith_plot(struct kith *k)
         now_ms - (args_has(&k->args, FLAG_SINCE) ? k->args.number[FLAG_SINCE] : DEFAULT_SINCE_MS);
     if (k->args.format == VIEW_TABLE && terminal_is_tty()) /* a step for each column */
         query.step_ms =
-            (uint32_t)((now_ms - query.from_ms) / (terminal_columns() - CHART_LABEL - 1));
+            (uint32_t)((now_ms - query.from_ms) / (terminal_columns() - CHART_LABEL_WIDTH - 1));
     int status = find_history(k, query, &all);
 
     if (status != KITH_DONE)
         return status;
     if (k->args.format == VIEW_JSON)
-        view_history_json(&k->out, &all);
+        view_history_write_json(&k->out, &all);
     else if (k->args.format == VIEW_CSV)
-        view_history_csv(&k->out, &all);
+        view_history_write_csv(&k->out, &all);
     else if (terminal_is_tty())
         chart_draw(&k->out, &all, terminal_columns(), terminal_has_utf8());
     else
-        chart_table(&k->out, &all);
+        chart_print_table(&k->out, &all);
     return kith_print(k);
 }
 
@@ -82,7 +82,7 @@ int kith_forecast(struct kith *k)
                 BYTES_ARG(all.series[i].series));
     }
     if (k->args.format == VIEW_JSON)
-        view_history_json(&k->out, &all);
+        view_history_write_json(&k->out, &all);
     for (uint32_t i = 0; k->args.format != VIEW_JSON && i < all.series_n; i++)
         forecast_show(&k->out, &all.series[i], terminal_is_tty() ? terminal_columns() : 0,
                       terminal_has_utf8());
@@ -100,12 +100,12 @@ static void query_instances(struct kith *k, struct top *t)
         struct ulid_text id = ulid_text(&t->hosts[i].id);
 
         query.node = bytes_str(id.s);
-        struct conn_result a =
+        struct conn_result reply =
             cli_request_once(k, WIRE_GET_HISTORY, &query, cli_timeout_ms(k, CONN_TIMEOUT_MS));
 
-        timeouts += a.result != KITH_CLIENT_OK;
+        timeouts += reply.result != KITH_CLIENT_OK;
         top_add_host(t, t->hosts[i].name,
-                     !a.result && a.kind == WIRE_HISTORY_VALUES ? a.response : NULL);
+                     !reply.result && reply.kind == WIRE_HISTORY_VALUES ? reply.response : NULL);
     }
 }
 

@@ -7,7 +7,7 @@
 
 static void diagnose_failure(struct kith *k, struct probe_peer *p, enum kith_client_result r)
 {
-    p->seen = client_get_status(k->conn.client);
+    p->status = client_get_status(k->conn.client);
     peer_probe_diagnose(p, r, arena_str(&k->mem, bytes_str(kith_client_why(k->conn.client))),
                         k->conn.options.insecure);
 }
@@ -17,12 +17,12 @@ static bool measure_round_trips(struct kith *k, struct probe_peer *p)
     for (kith_time start_us = clock_now_us();
          peer_probe_wants_ping(p, clock_now_us() - start_us);) {
         kith_time sent_wall_us = clock_wall_us(), sent_us = clock_now_us();
-        struct conn_result a =
+        struct conn_result reply =
             cli_request_once(k, WIRE_PING, &(struct ping){0}, cli_timeout_ms(k, CONN_TIMEOUT_MS));
-        const struct pong *pong = a.response;
+        const struct pong *pong = reply.response;
 
-        if (a.result || a.kind != WIRE_PONG) {
-            diagnose_failure(k, p, a.result);
+        if (reply.result || reply.kind != WIRE_PONG) {
+            diagnose_failure(k, p, reply.result);
             return false;
         }
         peer_probe_add_ping(p, sent_wall_us, clock_now_us() - sent_us, pong->wall_us);
@@ -44,7 +44,7 @@ static void probe_address(struct kith *k, struct probe_peer *p)
         p->members =
             connection_query(&k->conn, WIRE_GET_MEMBERS, &(struct get_members){.all = true},
                              WIRE_MEMBER_LIST, timeout_ms);
-        p->seen = client_get_status(k->conn.client);
+        p->status = client_get_status(k->conn.client);
     }
     cli_disconnect(k);
 }
@@ -54,7 +54,7 @@ static bool check_address(struct kith *k, struct probe_peer *p)
 {
     struct buf uri = {0};
     bool is_ssh = ssh_is_address(p->addr);
-    bool ok = is_ssh || address_uri(&uri, bytes_str(p->addr)) == 0;
+    bool ok = is_ssh || address_to_uri(&uri, bytes_str(p->addr)) == 0;
 
     p->local = is_ssh || (ok && address_ipc_path(buf_cstr(&uri)) != NULL);
     buf_deinit(&uri);
@@ -84,7 +84,7 @@ int kith_probe(struct kith *k)
     for (uint32_t i = 0; i < n; i++)
         probe_address(k, &r.peers[i]);
     peer_probe_compare(&r, &k->mem);
-    if (object_wanted(k))
+    if (object_is_requested(k))
         object_show(k, probe_output_json(&r));
     else
         probe_output_print(&k->out, &r);

@@ -11,17 +11,17 @@
 #include <signal.h>
 #include <string.h>
 
-#define FOR_MS      10000
-#define FOR_MIN_MS  100
-#define FOR_MAX_MS  600000
-#define ROUND_MS    1000u /* per target */
-#define RESPONSE_MS 3000
+#define DURATION_DEFAULT_MS 10000
+#define DURATION_MIN_MS     100
+#define DURATION_MAX_MS     600000
+#define POLL_INTERVAL_MS    1000u /* per target */
+#define RESPONSE_TIMEOUT_MS 3000
 
 static volatile sig_atomic_t interrupted;
 
-static void on_interrupt(int number)
+static void on_interrupt(int signo)
 {
-    interrupted = number;
+    interrupted = signo;
 }
 
 /* ---- requests ---- */
@@ -52,10 +52,10 @@ static uint32_t poll_targets(struct kith *k, struct profile_targets *targets, ui
         t->request.wait_ms = wait_ms;
         t->request.end = interrupted != 0;
         arena_reset(&k->mem);
-        struct conn_result a =
-            cli_request_once(k, WIRE_EXEC, &t->request, (int)wait_ms + RESPONSE_MS);
+        struct conn_result reply =
+            cli_request_once(k, WIRE_EXEC, &t->request, (int)wait_ms + RESPONSE_TIMEOUT_MS);
 
-        profile_target_receive(t, a.kind, a.response);
+        profile_target_receive(t, reply.kind, reply.response);
         running += !t->done;
     }
     return running;
@@ -93,7 +93,7 @@ static int write_file(const char *path, const json_t *report)
     if (ends_with(path, ".folded"))
         profile_text_folded(&text, report);
     else
-        profile_page(&text, report);
+        profile_page_render(&text, report);
     int r = file_write(path, buf_bytes(&text), 0600);
 
     buf_deinit(&text);
@@ -105,7 +105,7 @@ static int write_file(const char *path, const json_t *report)
 
 static int show_profiles(struct kith *k, const json_t *profiles)
 {
-    json_t *report = profile_sum(profiles);
+    json_t *report = profile_sum_merge(profiles);
     int status =
         args_has(&k->args, FLAG_OUT) ? write_file(k->args.text[FLAG_OUT], report) : KITH_DONE;
 
@@ -115,7 +115,7 @@ static int show_profiles(struct kith *k, const json_t *profiles)
     } else if (k->args.format == VIEW_YAML) {
         view_yaml_write(&k->out, report, /* indent= */ 0);
     } else {
-        profile_text(&k->out, report, k->args.format == VIEW_WIDE);
+        profile_text_render(&k->out, report, k->args.format == VIEW_WIDE);
     }
     json_decref(report);
     int printed = kith_print(k);
@@ -135,7 +135,7 @@ static int run_profilers(struct kith *k, struct profile_targets *targets)
         kith_progress("profiling %u instance%s for %g s", running, running == 1 ? "" : "s",
                       seconds);
     while (running)
-        running = poll_targets(k, targets, ROUND_MS / running);
+        running = poll_targets(k, targets, POLL_INTERVAL_MS / running);
     if (interrupted)
         return 128 + interrupted;
     json_t *profiles = collect_profiles(targets);
@@ -151,14 +151,14 @@ int kith_profile(struct kith *k)
     const char *out = k->args.text[FLAG_OUT];
     int64_t ms = k->args.number[FLAG_FOR];
 
-    if (args_has(&k->args, FLAG_FOR) && (ms < FOR_MIN_MS || ms > FOR_MAX_MS))
+    if (args_has(&k->args, FLAG_FOR) && (ms < DURATION_MIN_MS || ms > DURATION_MAX_MS))
         return kith_usage(k, "--for: a profile lasts from 100ms to 10m");
     if (out && !ends_with(out, ".html") && !ends_with(out, ".folded"))
         return kith_usage(k,
                           "--out: name a file that ends in .html, or in .folded for other tools");
     struct profile_targets *targets = mem_alloc(sizeof(*targets));
 
-    targets->duration_ms = args_has(&k->args, FLAG_FOR) ? (uint32_t)ms : FOR_MS;
+    targets->duration_ms = args_has(&k->args, FLAG_FOR) ? (uint32_t)ms : DURATION_DEFAULT_MS;
     targets->new_session = connection_new_id;
     int status = find_targets(k, targets);
 

@@ -74,13 +74,13 @@ static int write_report(struct kith *k, const struct sla_report *r)
     const char *path = kith_word(k, 0);
 
     if (path ? ends_with(path, ".html") : false)
-        sla_report_html(&k->out, r);
+        sla_report_write_html(&k->out, r);
     else if (path ? ends_with(path, ".csv") : k->args.format == VIEW_CSV)
-        sla_report_csv(&k->out, r);
+        sla_report_write_csv(&k->out, r);
     else if (path ? ends_with(path, ".json") : k->args.format == VIEW_JSON)
-        sla_report_json(&k->out, r);
+        sla_report_write_json(&k->out, r);
     else
-        sla_report_table(&k->out, r);
+        sla_report_write_table(&k->out, r);
     if (!path)
         return kith_print(k);
     int e = file_write(path, buf_bytes(&k->out), 0644);

@@ -15,8 +15,8 @@
 /* Also frees the findings. */
 static int print_findings(struct kith *k, struct findings *f)
 {
-    if (object_wanted(k))
-        object_show(k, findings_json(f));
+    if (object_is_requested(k))
+        object_show(k, findings_to_json(f));
     else
         findings_print(&k->out, f);
     int status = kith_print(k);
@@ -30,13 +30,14 @@ static int print_findings(struct kith *k, struct findings *f)
 
 static void run_check(struct kith *k, struct findings *f, const struct cluster_check *check)
 {
-    struct conn_result a = cli_request_once(k, check->request_kind, check->request,
-                                            cli_timeout_ms(k, CONN_TIMEOUT_MS));
+    struct conn_result reply = cli_request_once(k, check->request_kind, check->request,
+                                                cli_timeout_ms(k, CONN_TIMEOUT_MS));
 
-    if (!a.result && a.kind == check->response_kind)
-        check->evaluate(f, a.response, clock_wall_us() / KITH_MS);
+    if (!reply.result && reply.kind == check->response_kind)
+        check->evaluate(f, reply.response, clock_wall_us() / KITH_MS);
     else
-        cluster_check_failed(f, check, !a.result && a.kind == WIRE_FAILED ? a.response : NULL);
+        cluster_check_add_failure(
+            f, check, !reply.result && reply.kind == WIRE_FAILED ? reply.response : NULL);
 }
 
 int kith_status(struct kith *k)
@@ -64,7 +65,7 @@ static int read_config(void *ret, struct bytes text, struct arena *mem, struct s
 
 /* Returns the socket path in --addr or KITH_ADDR, or NULL. A network address is ignored, because it may name another
  * host. */
-static const char *named_socket(const struct kith *k)
+static const char *explicit_socket_path(const struct kith *k)
 {
     const char *address = k->args.text[FLAG_ADDR] ? k->args.text[FLAG_ADDR] : getenv("KITH_ADDR");
 
@@ -77,7 +78,7 @@ static void check_firewall(struct findings *f, const struct config *config)
     struct buf chains = {0};
     bool listed =
         nft && geteuid() == 0 &&
-        local_program_output(&chains, (const char *[]){nft, "list", "chains", NULL}) == KITH_DONE;
+        local_program_capture(&chains, (const char *[]){nft, "list", "chains", NULL}) == KITH_DONE;
 
     host_check_firewall(f, config, listed ? buf_cstr(&chains) : NULL);
     buf_deinit(&chains);
@@ -86,7 +87,8 @@ static void check_firewall(struct findings *f, const struct config *config)
 static void check_host(struct kith *k, struct findings *f, const struct config *config)
 {
     const char *data = host_checks_data_directory(config, &k->mem);
-    const char *socket = named_socket(k) ? named_socket(k) : host_checks_socket(data, &k->mem);
+    const char *socket =
+        explicit_socket_path(k) ? explicit_socket_path(k) : host_checks_socket(data, &k->mem);
     const struct info *daemon = NULL;
 
     k->conn.options.address = socket;
@@ -114,7 +116,8 @@ int kith_doctor(struct kith *k)
     struct config config = {0};
     const char *path = kith_word(k, 0) ? kith_word(k, 0) : CONFIG_FILE;
 
-    if ((args_has(&k->args, FLAG_ADDR) && !named_socket(k)) || args_has(&k->args, FLAG_CONTEXT))
+    if ((args_has(&k->args, FLAG_ADDR) && !explicit_socket_path(k)) ||
+        args_has(&k->args, FLAG_CONTEXT))
         return kith_usage(k,
                           "it checks the host that it runs on: run it there, or use `kith probe`");
     if ((kith_word(k, 0) || access(path, F_OK) == 0) &&

@@ -17,13 +17,13 @@ void access_respond(struct access_call *a, const struct ack *ack, enum wire_kind
     struct confirm_rows rows = {0};
 
     if (ack->kind != ACK_KIND_HERE)
-        confirm_unpushed(&rows, a->turn);
+        confirm_add_local_writes(&rows, a->turn);
     confirm_respond(a->context, a->turn, a->in, ack, &rows, kind, buf_bytes(payload));
     confirm_rows_deinit(&rows);
     buf_deinit(payload);
 }
 
-void access_done(struct access_call *a, const struct ack *ack, const char *format, ...)
+void access_respond_done(struct access_call *a, const struct ack *ack, const char *format, ...)
 {
     struct buf out = {0};
     va_list args;
@@ -35,7 +35,7 @@ void access_done(struct access_call *a, const struct ack *ack, const char *forma
     access_respond(a, ack, WIRE_DONE, &out);
 }
 
-int access_write(struct turn *t, enum table_id table, struct bytes name, struct bytes value)
+int access_write_row(struct turn *t, enum table_id table, struct bytes name, struct bytes value)
 {
     uint64_t major = state_major(t->state, table, name);
 
@@ -115,14 +115,14 @@ static bool find_subject(struct access_call *a, struct bytes name, struct author
         return false;
     }
     if (e) {
-        rolebook_subject(r, e->token.name, e->token.roles, e->token.roles_n, ret);
+        rolebook_make_subject(r, e->token.name, e->token.roles, e->token.roles_n, ret);
         ret->token = &e->token;
         return true;
     }
     if (bytes_starts(name, prefix))
         name = bytes_of(name.data + prefix.len, name.len - prefix.len);
     if (rolebook_has_role(r, name))
-        return rolebook_subject(r, name, &name, 1, ret);
+        return rolebook_make_subject(r, name, &name, 1, ret);
     turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
               "there is no valid token or role " BYTES_FMT
               ": `kith token list` and `kith role list` list them",
@@ -181,12 +181,12 @@ static void handle_permission_query(struct access_call *a, const void *request)
         return;
     if (verdict.role.len)
         access_print_rule(&rule, &verdict.rule);
-    send_response(
-        a, WIRE_MAY_TOLD,
-        &(struct may_told){.allowed = verdict.allowed,
-                           .role = verdict.role,
-                           .rule = wire_text_make(&a->mem, buf_bytes(&rule), MAY_TOLD_RULE_MAX),
-                           .text = wire_text_make(&a->mem, buf_bytes(&text), MAY_TOLD_TEXT_MAX)});
+    send_response(a, WIRE_MAY_TOLD,
+                  &(struct may_told){
+                      .allowed = verdict.allowed,
+                      .role = verdict.role,
+                      .rule = wire_text_sanitize(&a->mem, buf_bytes(&rule), MAY_TOLD_RULE_MAX),
+                      .text = wire_text_sanitize(&a->mem, buf_bytes(&text), MAY_TOLD_TEXT_MAX)});
     buf_deinit(&text);
     buf_deinit(&rule);
 }
@@ -224,20 +224,21 @@ static void put_login(struct access_call *a, const void *request)
         turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "there is no role " BYTES_FMT,
                   BYTES_ARG(unknown));
     else if (secret.len &&
-             (!label_ok(secret) || !state_get(a->turn->state, TABLE_ID_SECRET, secret)))
+             (!label_is_valid(secret) || !state_get(a->turn->state, TABLE_ID_SECRET, secret)))
         turn_fail(
             a->turn, a->in, FAIL_CODE_REJECTED,
             "client_secret_from: there is no secret of that name: create it with `kith secret set`");
     else if (!exists && rolebook->logins_n >= LOGINS_MAX)
         turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "a cluster has %u issuers at most",
                   LOGINS_MAX);
-    else if (access_write(a->turn, TABLE_ID_LOGIN, name, buf_bytes(&value)) != 0)
+    else if (access_write_row(a->turn, TABLE_ID_LOGIN, name, buf_bytes(&value)) != 0)
         turn_fail(a->turn, a->in, FAIL_CODE_REJECTED, "this change cannot be stored");
     else if (r->drop)
-        access_done(a, &r->ack, "login through " BYTES_FMT " is disabled; tokens revoked: %u",
-                    BYTES_ARG(name), (unsigned)tokens_revoke_login(a, name));
+        access_respond_done(a, &r->ack,
+                            "login through " BYTES_FMT " is disabled; tokens revoked: %u",
+                            BYTES_ARG(name), (unsigned)tokens_revoke_login(a, name));
     else
-        access_done(a, &r->ack, "login through " BYTES_FMT " is enabled", BYTES_ARG(name));
+        access_respond_done(a, &r->ack, "login through " BYTES_FMT " is enabled", BYTES_ARG(name));
     buf_deinit(&value);
 }
 
@@ -253,7 +254,7 @@ static void handle_get_logins(struct access_call *a, const void *request)
     send_response(a, WIRE_LOGIN_LIST, &response);
 }
 
-static void open_client_secret(struct access_call *a, const void *request)
+static void handle_get_client_secret(struct access_call *a, const void *request)
 {
     const struct get_client_secret *r = request;
     const struct rolebook_entry *e = rolebook_find(&a->context->rolebook, TABLE_ID_LOGIN, r->login);
@@ -266,7 +267,7 @@ static void open_client_secret(struct access_call *a, const void *request)
                   "only the daemon itself reads a client secret");
         return;
     }
-    if (!e || !label_ok(e->login.client_secret)) {
+    if (!e || !label_is_valid(e->login.client_secret)) {
         turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND, "the issuer has no client secret");
         return;
     }
@@ -299,7 +300,7 @@ static const struct {
     {WIRE_GET_BUS_KEY, true, bus_holders_get_key},
     {WIRE_GET_LOGINS, false, handle_get_logins},
     {WIRE_PUT_LOGIN, true, put_login},
-    {WIRE_GET_CLIENT_SECRET, false, open_client_secret},
+    {WIRE_GET_CLIENT_SECRET, false, handle_get_client_secret},
 };
 
 bool access_receive(struct context *c, struct turn *t, const struct incoming *in)
@@ -316,10 +317,10 @@ bool access_receive(struct context *c, struct turn *t, const struct incoming *in
     void *request = arena_alloc(&a.mem, type->size);
 
     if (wire_decode(request, type, in->payload, &a.mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else if (requests[i].writes && ulid_is_zero(&t->post->cluster))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined a cluster yet");
-    else if (requests[i].writes && members_feature(c->catalog.members) < FEATURE_ROLES)
+    else if (requests[i].writes && members_feature_level(c->catalog.members) < FEATURE_ROLES)
         turn_fail(
             t, in, FAIL_CODE_REJECTED,
             "some hosts run a version without roles: upgrade them first (`kith members -o wide` shows the versions)");

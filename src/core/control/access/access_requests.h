@@ -13,7 +13,7 @@
 #define LOGINS_MAX LOGIN_LIST_LOGINS_MAX_ITEMS
 
 /* How long an expired token is retained, so that a refusal can give the reason. */
-#define TOKEN_KEPT_MS (24 * 3600 * 1000)
+#define TOKEN_RETENTION_MS (24 * 3600 * 1000)
 
 /* Returns false if the frame is not one of these requests. */
 bool access_receive(struct context *c, struct turn *t, const struct incoming *in);
@@ -28,13 +28,13 @@ struct access_call {
 };
 
 /* Responds with `done` once this step's writes are replicated as `ack` requires. */
-void access_done(struct access_call *a, const struct ack *ack, const char *format, ...)
+void access_respond_done(struct access_call *a, const struct ack *ack, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Like access_done(), with any response. Frees `payload`. */
+/* Like access_respond_done(), with any response. Frees `payload`. */
 void access_respond(struct access_call *a, const struct ack *ack, enum wire_kind kind,
                     struct buf *payload);
 /* Writes a role or login row, or deletes it if `value` is empty. Returns the same codes as state_put(). */
-int access_write(struct turn *t, enum table_id table, struct bytes name, struct bytes value);
+int access_write_row(struct turn *t, enum table_id table, struct bytes name, struct bytes value);
 
 /* Request handlers. `request` is the decoded message. */
 void roles_put(struct access_call *a, const void *request);

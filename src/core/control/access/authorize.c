@@ -22,11 +22,11 @@ struct admission {
     struct key32 hash; /* hash of the caller's token */
 };
 
-void authorizer_deinit(struct authorizer *d)
+void authorizer_deinit(struct authorizer *auth)
 {
-    mem_free(d->who);
-    subscriptions_deinit(&d->subscriptions);
-    recording_deinit(&d->recording);
+    mem_free(auth->who);
+    subscriptions_deinit(&auth->subscriptions);
+    recording_deinit(&auth->recording);
 }
 
 void authorizer_start(struct control *c, const struct turn *t)
@@ -42,32 +42,32 @@ void authorizer_start(struct control *c, const struct turn *t)
     }
 }
 
-void authorizer_row(struct control *c, const struct turn *t, const struct row *row)
+void authorizer_on_row(struct control *c, const struct turn *t, const struct row *row)
 {
     rolebook_apply_row(&c->context.rolebook, row->table, row->key, row->value);
-    keyfeed_touch(&c->store.keyfeed, row->table, row->key);
+    keyfeed_mark_changed(&c->store.keyfeed, row->table, row->key);
     subscriptions_recheck(&c->authorizer.subscriptions);
-    bus_holders_row(&c->authorizer.bus, &c->context, t, row);
+    bus_holders_on_row(&c->authorizer.bus, &c->context, t, row);
 }
 
 /* ---- recording decisions ---- */
 
-static void log_bad_token(struct authorizer *d, struct turn *t,
+static void log_bad_token(struct authorizer *auth, struct turn *t,
                           const struct access_decision *decision)
 {
     /* `more` counts further refusals that this decision stands for. */
-    d->unlogged += decision->more;
-    if (t->now_us < d->next_log_us) {
-        d->unlogged++;
+    auth->unlogged += decision->more;
+    if (t->now_us < auth->next_log_us) {
+        auth->unlogged++;
         return;
     }
     effect_log(t->out, LOG_WARN_,
                "refused a request from " BYTES_FMT ": " BYTES_FMT
                " (%llu more since the last such line; the next one comes in a minute or later)",
                BYTES_ARG(decision->from.len ? decision->from : bytes_str("this host")),
-               BYTES_ARG(decision->why), (unsigned long long)d->unlogged);
-    d->next_log_us = t->now_us + AUTHORIZER_LOG_INTERVAL;
-    d->unlogged = 0;
+               BYTES_ARG(decision->why), (unsigned long long)auth->unlogged);
+    auth->next_log_us = t->now_us + AUTHORIZER_LOG_INTERVAL;
+    auth->unlogged = 0;
 }
 
 /* Every change and every refusal passes through here. `in` is the request or, for a refusal by the HTTP server, the
@@ -83,8 +83,8 @@ static void record_decision(struct control *c, struct turn *t, const struct inco
         log_bad_token(&c->authorizer, t, decision);
 }
 
-static struct access_decision decision_of(const struct incoming *in,
-                                          const struct authority_subject *who)
+static struct access_decision make_decision(const struct incoming *in,
+                                            const struct authority_subject *who)
 {
     return (struct access_decision){
         .who = who ? who->name : in->who.name,
@@ -98,7 +98,7 @@ static struct access_decision decision_of(const struct incoming *in,
 static bool refuse_request(const struct admission *adm, enum fail_code code, const char *why,
                            bool bad_token)
 {
-    struct access_decision decision = decision_of(adm->in, adm->who);
+    struct access_decision decision = make_decision(adm->in, adm->who);
 
     decision.why = wire_text_clip(bytes_str(why), ACCESS_DECISION_WHY_MAX);
     decision.bad_token = bad_token;
@@ -110,7 +110,7 @@ static bool refuse_request(const struct admission *adm, enum fail_code code, con
 /* Refuses a permitted request that would exceed a quota. Always returns false. */
 static bool refuse_over_quota(const struct admission *adm, const struct needs *n, const char *why)
 {
-    struct access_decision decision = decision_of(adm->in, adm->who);
+    struct access_decision decision = make_decision(adm->in, adm->who);
 
     decision.why = wire_text_clip(bytes_str(why), ACCESS_DECISION_WHY_MAX);
     decision.needs = n->items;
@@ -123,7 +123,7 @@ static bool refuse_over_quota(const struct admission *adm, const struct needs *n
 static void record_verdict(const struct admission *adm, const struct access_rule *needs, uint32_t n,
                            const struct authority_verdict *verdict)
 {
-    struct access_decision decision = decision_of(adm->in, adm->who);
+    struct access_decision decision = make_decision(adm->in, adm->who);
 
     decision.allowed = verdict->allowed;
     decision.needs = needs;
@@ -139,13 +139,13 @@ static bool refuse_permission(const struct admission *adm, const struct access_r
 {
     bool hidden =
         cause->is_owner && !authority_allows(adm->who, ACCESS_RIGHT_SEE, need->on, /* why= */ NULL);
-    struct access_rule shown = *need;
+    struct access_rule redacted = *need;
     struct buf text = {0};
 
     record_verdict(adm, need, 1, verdict);
     if (hidden)
-        shown.on.name = bytes_str("<owner>");
-    access_explain(&text, adm->who, &shown, verdict);
+        redacted.on.name = bytes_str("<owner>");
+    access_explain(&text, adm->who, &redacted, verdict);
     if (cause->what)
         buf_printf(&text, "; " BYTES_FMT " needs that for %s", BYTES_ARG(cause->service),
                    cause->what);
@@ -161,7 +161,7 @@ void control_record_refusal(struct control *c, struct turn *t, const struct inco
     if (in->envelope->lane != WIRE_LANE_CLIENT || in->who.kind == PRINCIPAL_KIND_NODE ||
         in->who.kind == PRINCIPAL_KIND_NOBODY)
         return;
-    struct access_decision decision = decision_of(in, /* who= */ NULL);
+    struct access_decision decision = make_decision(in, /* who= */ NULL);
 
     decision.why = bytes_str("this kind of key may not make that request");
     record_decision(c, t, in, &decision);
@@ -185,7 +185,7 @@ static void authenticate_key(const struct admission *adm)
     struct bytes role =
         bytes_str(adm->in->who.kind == PRINCIPAL_KIND_CLIENT ? ROLEBOOK_CLIENT : ROLEBOOK_ADMIN);
 
-    rolebook_subject(&adm->control->context.rolebook, adm->in->who.name, &role, 1, adm->who);
+    rolebook_make_subject(&adm->control->context.rolebook, adm->in->who.name, &role, 1, adm->who);
 }
 
 static enum bearer_problem authenticate_token(struct admission *adm, const struct bearing *b)
@@ -196,10 +196,10 @@ static enum bearer_problem authenticate_token(struct admission *adm, const struc
     if (adm->by_http && b->anonymous) {
         struct bytes viewer = bytes_str("viewer");
 
-        if (rolebook->anonymous)
-            rolebook_anonymous(rolebook, adm->who);
+        if (rolebook->has_anonymous)
+            rolebook_anon_subject(rolebook, adm->who);
         else /* see http_auth_wrap() */
-            rolebook_subject(rolebook, bytes_str(ROLEBOOK_ANONYMOUS), &viewer, 1, adm->who);
+            rolebook_make_subject(rolebook, bytes_str(ROLEBOOK_ANONYMOUS), &viewer, 1, adm->who);
         return BEARER_GOOD;
     }
     if (adm->by_http)
@@ -208,7 +208,7 @@ static enum bearer_problem authenticate_token(struct admission *adm, const struc
         problem = bearer_hash_text(&adm->hash, b->token, &adm->turn->post->cluster);
     if (!problem)
         return rolebook_token_subject(rolebook, &adm->hash, adm->turn->wall_us, adm->who);
-    rolebook_subject(rolebook, (struct bytes){0}, /* roles= */ NULL, 0, adm->who);
+    rolebook_make_subject(rolebook, (struct bytes){0}, /* roles= */ NULL, 0, adm->who);
     return problem;
 }
 
@@ -217,18 +217,18 @@ static enum bearer_problem authenticate_token(struct admission *adm, const struc
 static bool unwrap_request(struct admission *adm)
 {
     struct incoming *in = adm->in;
-    struct authorizer *d = &adm->control->authorizer;
+    struct authorizer *auth = &adm->control->authorizer;
     bool local = in->who.kind == PRINCIPAL_KIND_LOCAL;
     struct wire_error err;
     struct bearing b;
 
     if (bearing_decode(&b, in->payload, /* mem= */ NULL, &err)) {
-        reply_bad(adm->turn, in, &err);
+        reply_malformed(adm->turn, in, &err);
         return false;
     }
-    d->envelope = *in->envelope;
-    d->envelope.kind = b.kind;
-    in->envelope = &d->envelope;
+    auth->envelope = *in->envelope;
+    auth->envelope.kind = b.kind;
+    in->envelope = &auth->envelope;
     in->payload = b.payload;
     if (local && b.from.len)
         in->from = b.from;
@@ -259,7 +259,7 @@ static bool is_valid_inner_request(const struct incoming *in)
 
 /* ---- authorization ---- */
 
-static bool may_change(enum authority_verb verb)
+static bool is_mutating_verb(enum authority_verb verb)
 {
     return verb != AUTHORITY_READ && verb != AUTHORITY_LOGS && verb != AUTHORITY_PUBLISH &&
            verb != AUTHORITY_SUBSCRIBE;
@@ -267,7 +267,7 @@ static bool may_change(enum authority_verb verb)
 
 /* Returns whether the request really is a change. change_keys is also used to read keys, and get_bus_key counts only
  * if it asks to manage the bus. */
-static bool needs_to_write(const struct needs *n, const struct incoming *in)
+static bool is_write_request(const struct needs *n, const struct incoming *in)
 {
     bool bus = in->envelope->kind == WIRE_GET_BUS_KEY;
     uint32_t i = 0;
@@ -289,11 +289,11 @@ static bool check_permissions(const struct admission *adm, struct needs *n, bool
 {
     struct authority_verdict first = {.allowed = true}, verdict;
     struct wire_error err;
-    enum needs_result found = needs_find(n, adm->in, &err);
+    enum needs_result found = needs_collect(n, adm->in, &err);
 
     if (found == NEEDS_UNREADABLE) {
         if (adm->by_roles)
-            reply_bad(adm->turn, adm->in, &err);
+            reply_malformed(adm->turn, adm->in, &err);
         return !adm->by_roles; /* the request's handler reports the same error */
     }
     if (found == NEEDS_UNDECLARED && adm->in->who.kind == PRINCIPAL_KIND_CLIENT)
@@ -309,7 +309,7 @@ static bool check_permissions(const struct admission *adm, struct needs *n, bool
 
     if (excess)
         return refuse_over_quota(adm, n, excess);
-    if (!changes || !needs_to_write(n, adm->in))
+    if (!changes || !is_write_request(n, adm->in))
         return true;
     if (is_blocked_by_audit(adm))
         return refuse_request(
@@ -363,8 +363,8 @@ static bool close_exec_session(const struct admission *adm)
 static bool authorize_request(struct admission *adm)
 {
     struct incoming *in = adm->in;
-    bool changes =
-        may_change(authority_verb_of(in->envelope->kind)) || in->envelope->kind == WIRE_GET_BUS_KEY;
+    bool changes = is_mutating_verb(authority_verb_of(in->envelope->kind)) ||
+                   in->envelope->kind == WIRE_GET_BUS_KEY;
     bool admin = authority_is_admin(adm->who);
     struct needs n = {.control = adm->control, .turn = adm->turn, .who = adm->who};
 
@@ -388,7 +388,7 @@ static bool authorize_request(struct admission *adm)
     return allowed || close_exec_session(adm);
 }
 
-bool control_admit(struct control *c, struct turn *t, struct incoming *in)
+bool control_authorize(struct control *c, struct turn *t, struct incoming *in)
 {
     uint16_t kind = in->envelope->kind;
 

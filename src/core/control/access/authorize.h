@@ -34,10 +34,10 @@ struct authorizer { /* zero-initialize before use */
     uint64_t unlogged;     /* invalid tokens since the last log line */
 };
 
-void authorizer_deinit(struct authorizer *d);
+void authorizer_deinit(struct authorizer *auth);
 /* Loads the stored rows into the rolebook. */
 void authorizer_start(struct control *c, const struct turn *t);
 /* Applies a changed row of one of the rolebook's tables. */
-void authorizer_row(struct control *c, const struct turn *t, const struct row *row);
+void authorizer_on_row(struct control *c, const struct turn *t, const struct row *row);
 
 #endif

@@ -24,7 +24,7 @@ static struct holder build_holder(const struct authority_subject *who, struct by
     struct arena scratch = {0};
     struct bus_permissions permissions;
 
-    bus_permissions_find(&permissions, who, row->named, row->named_n, &scratch);
+    bus_permissions_build(&permissions, who, row->named, row->named_n, &scratch);
     h.revision = bus_user_describe(&h.user, &permissions, mem);
     arena_deinit(&scratch);
     return h;
@@ -49,8 +49,8 @@ static struct bus_holder_row read_row(struct bytes value, struct arena *mem)
 
 /* ---- the servers' user list ---- */
 
-void bus_holders_row(struct bus_holders *h, struct context *c, const struct turn *t,
-                     const struct row *row)
+void bus_holders_on_row(struct bus_holders *h, struct context *c, const struct turn *t,
+                        const struct row *row)
 {
     size_t skip = row->table == TABLE_ID_APP_TOKEN ? sizeof(struct ulid) : 0;
     struct row stored;
@@ -69,39 +69,40 @@ void bus_holders_row(struct bus_holders *h, struct context *c, const struct turn
 
 static void rebuild_users(struct bus_holders *h, struct context *c, const struct turn *t)
 {
-    struct bus_users *all = &c->catalog.bus_users;
+    struct bus_users *users = &c->catalog.bus_users;
     struct authority_subject who;
     uint32_t capacity = 0;
 
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_BUS_HOLDER, &row);)
         capacity++;
-    arena_deinit(&all->mem);
-    *all = (struct bus_users){0};
+    arena_deinit(&users->mem);
+    *users = (struct bus_users){0};
     *h = (struct bus_holders){.up_to_date = true};
     if (!capacity)
         return;
-    all->items = arena_array(&all->mem, capacity, sizeof(*all->items));
+    users->items = arena_array(&users->mem, capacity, sizeof(*users->items));
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_BUS_HOLDER, &row);) {
         if (!is_valid_token(c, t, row.key, &who))
             continue;
-        struct bus_holder_row decoded = read_row(row.value, &all->mem);
+        struct bus_holder_row decoded = read_row(row.value, &users->mem);
         int64_t expires_ms = who.token->expires_ms;
 
-        all->items[all->count++] = build_holder(&who, row.key, &decoded, &all->mem).user;
-        if (expires_ms && (!h->until_ms || expires_ms < h->until_ms))
-            h->until_ms = expires_ms;
+        users->items[users->count++] = build_holder(&who, row.key, &decoded, &users->mem).user;
+        if (expires_ms && (!h->first_expiry_ms || expires_ms < h->first_expiry_ms))
+            h->first_expiry_ms = expires_ms;
     }
 }
 
-kith_time bus_holders_settle(struct bus_holders *h, struct context *c, const struct turn *t)
+kith_time bus_holders_reconcile(struct bus_holders *h, struct context *c, const struct turn *t)
 {
-    if (h->until_ms && h->until_ms <= t->wall_us / KITH_MS) {
+    if (h->first_expiry_ms && h->first_expiry_ms <= t->wall_us / KITH_MS) {
         h->up_to_date = false;
         c->dirty = true;
     }
     if (!h->up_to_date)
         rebuild_users(h, c, t);
-    return h->until_ms ? t->now_us + (h->until_ms * KITH_MS - t->wall_us) : KITH_NEVER;
+    return h->first_expiry_ms ? t->now_us + (h->first_expiry_ms * KITH_MS - t->wall_us)
+                              : KITH_NEVER;
 }
 
 /* ---- key requests ---- */
@@ -116,27 +117,28 @@ static struct bytes hash_of_token(const struct access_call *a)
 
 /* Adds to *row each requested object that changes the holder's permissions, evicting the oldest beyond NAMED_MAX.
  * Returns the updated holder. */
-static struct holder add_named(struct access_call *a, const struct get_bus_key *r,
-                               struct bytes hash, struct bus_holder_row *row)
+static struct holder add_named_objects(struct access_call *a, const struct get_bus_key *r,
+                                       struct bytes hash, struct bus_holder_row *row)
 {
-    struct access_object *all = arena_array(&a->mem, row->named_n + r->needs_n, sizeof(*all));
+    struct access_object *objects =
+        arena_array(&a->mem, row->named_n + r->needs_n, sizeof(*objects));
     struct holder h = build_holder(a->in->permissions, hash, row, &a->mem);
     uint32_t n = row->named_n;
 
     for (uint32_t i = 0; i < n; i++)
-        all[i] = row->named[i];
+        objects[i] = row->named[i];
     for (uint32_t i = 0; i < r->needs_n; i++) {
         uint32_t evicted = n >= NAMED_MAX ? n + 1 - NAMED_MAX : 0;
 
-        all[n] = r->needs[i].on;
-        struct holder more =
+        objects[n] = r->needs[i].on;
+        struct holder extended =
             build_holder(a->in->permissions, hash,
-                         &(struct bus_holder_row){.named = all, .named_n = n + 1}, &a->mem);
+                         &(struct bus_holder_row){.named = objects, .named_n = n + 1}, &a->mem);
 
-        if (bytes_equal(more.revision, h.revision))
+        if (bytes_equal(extended.revision, h.revision))
             continue;
-        *row = (struct bus_holder_row){.named = all + evicted, .named_n = ++n - evicted};
-        h = more;
+        *row = (struct bus_holder_row){.named = objects + evicted, .named_n = ++n - evicted};
+        h = extended;
     }
     return build_holder(a->in->permissions, hash, row, &a->mem);
 }
@@ -145,7 +147,7 @@ static struct holder add_named(struct access_call *a, const struct get_bus_key *
  * another holder. */
 static bool reclaim_capacity(struct access_call *a, bool is_new)
 {
-    const struct bus_users *all = &a->context->catalog.bus_users;
+    const struct bus_users *users = &a->context->catalog.bus_users;
     struct authority_subject who;
     size_t bytes = 0;
 
@@ -155,9 +157,9 @@ static bool reclaim_capacity(struct access_call *a, bool is_new)
         if (!is_valid_token(a->context, a->turn, row->key, &who))
             (void)state_delete(a->turn->state, TABLE_ID_BUS_HOLDER, row->key, /* major= */ 0);
     }
-    for (uint32_t i = 0; i < all->count; i++)
-        bytes += all->items[i].permissions.len;
-    return bytes < BUS_HOLDERS_BYTES && (!is_new || all->count < BUS_HOLDERS_MAX);
+    for (uint32_t i = 0; i < users->count; i++)
+        bytes += users->items[i].permissions.len;
+    return bytes < BUS_HOLDERS_BYTES && (!is_new || users->count < BUS_HOLDERS_MAX);
 }
 
 /* Stores the row if it changed. On failure, sends an error response and returns false. */
@@ -190,7 +192,7 @@ void bus_holders_get_key(struct access_call *a, const void *request)
         turn_fail(a->turn, a->in, FAIL_CODE_BAD_REQUEST, "the request has no token");
         return;
     }
-    if (!bus_permissions_any(a->in->permissions)) {
+    if (!bus_permissions_has_any(a->in->permissions)) {
         turn_fail(a->turn, a->in, FAIL_CODE_NOT_ALLOWED,
                   "Permission denied: the roles of " BYTES_FMT
                   " grant no permission on any topic or stream",
@@ -200,7 +202,7 @@ void bus_holders_get_key(struct access_call *a, const void *request)
     const struct row *stored = state_get(a->turn->state, TABLE_ID_BUS_HOLDER, hash);
     struct bus_holder_row row =
         stored ? read_row(stored->value, &a->mem) : (struct bus_holder_row){0};
-    struct holder h = add_named(a, request, hash, &row);
+    struct holder h = add_named_objects(a, request, hash, &row);
 
     if (store_holder(a, hash, stored, &row))
         bus_send_details(a->context, a->turn, a->in, h.user.name, h.revision);

@@ -15,16 +15,17 @@
 /* Total size of all holders' permissions; beyond it, no holder or name is added. */
 #define BUS_HOLDERS_BYTES (96u << 10)
 
-struct bus_holders {  /* zero-initialize before use */
-    bool up_to_date;  /* the catalog's bus_users match the current rows and roles */
-    int64_t until_ms; /* wall-clock time when the first of their tokens expires; 0 if none does */
+struct bus_holders { /* zero-initialize before use */
+    bool up_to_date; /* the catalog's bus_users match the current rows and roles */
+    int64_t
+        first_expiry_ms; /* wall-clock time when the first of their tokens expires; 0 if none does */
 };
 
 /* Call when a row of a rolebook table or of table bus_holder has changed. */
-void bus_holders_row(struct bus_holders *h, struct context *c, const struct turn *t,
-                     const struct row *row);
+void bus_holders_on_row(struct bus_holders *h, struct context *c, const struct turn *t,
+                        const struct row *row);
 /* Rebuilds the bus users if they are outdated. Returns the next deadline. */
-kith_time bus_holders_settle(struct bus_holders *h, struct context *c, const struct turn *t);
+kith_time bus_holders_reconcile(struct bus_holders *h, struct context *c, const struct turn *t);
 
 /* Handles a decoded get_bus_key request. */
 void bus_holders_get_key(struct access_call *a, const void *request);

@@ -23,34 +23,34 @@ static bool is_still_placed(const struct catalog *c, const struct ulid *node, co
 static bool update_host_tokens(struct control *c, const struct turn *t, const struct ulid *node,
                                bool alive)
 {
-    struct bytes own = ulid_bytes(node);
-    bool any = false;
+    struct bytes key_prefix = ulid_bytes(node);
+    bool any_suspended = false;
 
-    for (const struct row *row = state_first(t->state, TABLE_ID_APP_TOKEN, own); row;
-         row = state_next(t->state, row, own)) {
-        struct bytes hash = bytes_of(row->key.data + own.len, row->key.len - own.len);
+    for (const struct row *row = state_first(t->state, TABLE_ID_APP_TOKEN, key_prefix); row;
+         row = state_next(t->state, row, key_prefix)) {
+        struct bytes hash = bytes_of(row->key.data + key_prefix.len, row->key.len - key_prefix.len);
         bool is_accepted = rolebook_find(&c->context.rolebook, TABLE_ID_APP_TOKEN, hash) != NULL;
         bool should_accept = alive || is_still_placed(&c->context.catalog, node, row);
 
         if (should_accept != is_accepted)
-            authorizer_row(
+            authorizer_on_row(
                 c, t, should_accept ? row : &(struct row){.table = row->table, .key = row->key});
-        any = any || !should_accept;
+        any_suspended = any_suspended || !should_accept;
     }
-    return any;
+    return any_suspended;
 }
 
 void lost_tokens_update(struct control *c, const struct turn *t)
 {
-    const struct catalog *all = &c->context.catalog;
+    const struct catalog *catalog = &c->context.catalog;
     bool suspended = c->authorizer.has_suspended;
 
     if (!suspended && !c->context.rolebook.app_tokens_n)
         return;
     c->authorizer.has_suspended = false;
-    for (const struct member *m = members_first(all->members); m;
-         m = members_next(all->members, m)) {
-        bool alive = node_is_alive(all, &m->id);
+    for (const struct member *m = members_first(catalog->members); m;
+         m = members_next(catalog->members, m)) {
+        bool alive = node_is_alive(catalog, &m->id);
 
         if ((suspended || !alive) && update_host_tokens(c, t, &m->id, alive))
             c->authorizer.has_suspended = true;

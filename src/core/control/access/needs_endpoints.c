@@ -15,9 +15,9 @@ static void require_for_check(struct needs *n, const struct check_plan *plan)
     const char *why;
 
     if (plan && plan->kind == RUN_KIND_SCRIPT)
-        needs_this_host(n, ACCESS_RIGHT_RUN, OBJECT_KIND_NODE);
-    else if (plan && plan->kind != RUN_KIND_ALIAS && checktarget_read(&target, plan, &why) == 0)
-        needs_endpoint_address(n, target.host);
+        needs_add_this_host(n, ACCESS_RIGHT_RUN, OBJECT_KIND_NODE);
+    else if (plan && plan->kind != RUN_KIND_ALIAS && checktarget_parse(&target, plan, &why) == 0)
+        needs_add_endpoint_addr(n, target.host);
 }
 
 /* A registration belongs to a service, to an external host, or to both. With neither, it holds this host's own
@@ -27,11 +27,11 @@ static void require_for_row(struct needs *n, const struct registration_row *row)
     struct bytes host = registration_meta(row, LOOKUP_META_HOST);
 
     if (row->service.len)
-        needs_add(n, ACCESS_RIGHT_WRITE, authority_one(OBJECT_KIND_SERVICE, row->service));
+        needs_add(n, ACCESS_RIGHT_WRITE, authority_object(OBJECT_KIND_SERVICE, row->service));
     if (host.len)
-        needs_add(n, ACCESS_RIGHT_WRITE, authority_one(OBJECT_KIND_NODE, host));
+        needs_add(n, ACCESS_RIGHT_WRITE, authority_object(OBJECT_KIND_NODE, host));
     if (!row->service.len && !host.len)
-        needs_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
+        needs_add_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
 }
 
 /* A missing registration needs no permission: the handler reports that it does not exist. */
@@ -60,29 +60,29 @@ void needs_register(struct needs *n, const void *request)
         .meta_n = r->meta_n};
 
     require_for_row(n, &row);
-    needs_endpoint_address(n, r->addr);
+    needs_add_endpoint_addr(n, r->addr);
     for (uint32_t i = 0; i < r->checks_n; i++)
         require_for_check(n, r->checks[i].plan);
     if (!authority_is_admin(n->who)) /* an admin may replace anything, so skip the lookup */
         require_for_existing(
-            n, find_registration(n, r->name.len ? r->name : registrar_name(&row, &n->mem)));
+            n, find_registration(n, r->name.len ? r->name : registrar_default_name(&row, &n->mem)));
 }
 
 void needs_register_all(struct needs *n, const void *request)
 {
     const struct register_endpoints *r = request;
     uint32_t count = r->endpoints_n;
-    struct register_endpoint one;
+    struct register_endpoint endpoint;
     struct wire_error err;
 
     if (count > ACCESS_DECISION_NEEDS_MAX_ITEMS && authority_is_admin(n->who)) {
-        needs_add(n, ACCESS_RIGHT_WRITE, authority_all(OBJECT_KIND_SERVICE));
+        needs_add(n, ACCESS_RIGHT_WRITE, authority_wildcard(OBJECT_KIND_SERVICE));
         return;
     }
     /* If one endpoint cannot be decoded, the handler accepts none. */
     for (uint32_t i = 0;
-         i < count && !register_endpoint_decode(&one, r->endpoints[i], &n->mem, &err); i++)
-        needs_register(n, &one);
+         i < count && !register_endpoint_decode(&endpoint, r->endpoints[i], &n->mem, &err); i++)
+        needs_register(n, &endpoint);
 }
 
 void needs_deregister(struct needs *n, const void *request)
@@ -105,7 +105,7 @@ void needs_check(struct needs *n, const void *request)
     const struct check_endpoint *r = request;
 
     if (!r->name.len && (r->ttl_ms || r->plan))
-        needs_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
+        needs_add_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
     else
         require_for_existing(
             n, registrar_resolve(&n->control->endpoints, &n->control->context, r->name, r->check));
@@ -117,7 +117,7 @@ void needs_maintain(struct needs *n, const void *request)
     const struct maintain *r = request;
 
     if (!r->name.len) {
-        needs_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
+        needs_add_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
         return;
     }
     const struct registration *existing = find_registration(n, r->name);
@@ -127,13 +127,13 @@ void needs_maintain(struct needs *n, const void *request)
         require_for_existing(n, existing);
     else
         needs_add(n, ACCESS_RIGHT_WRITE,
-                  authority_one(OBJECT_KIND_SERVICE, i ? i->service->row.name : r->name));
+                  authority_object(OBJECT_KIND_SERVICE, i ? i->service->row.name : r->name));
 }
 
 static void require_for_query(struct needs *n, const struct ulid *id)
 {
     needs_add(n, ACCESS_RIGHT_WRITE,
-              authority_one(OBJECT_KIND_QUERY, queries_name(n->turn, id, &n->mem)));
+              authority_object(OBJECT_KIND_QUERY, queries_name_of(n->turn, id, &n->mem)));
 }
 
 void needs_put_query(struct needs *n, const void *request)
@@ -143,7 +143,7 @@ void needs_put_query(struct needs *n, const void *request)
     needs_add(n, ACCESS_RIGHT_WRITE,
               (struct access_object){OBJECT_KIND_QUERY, q->name, .prefix = q->template});
     if (!q->template)
-        needs_add(n, ACCESS_RIGHT_SEE, authority_one(OBJECT_KIND_SERVICE, q->service));
+        needs_add(n, ACCESS_RIGHT_SEE, authority_object(OBJECT_KIND_SERVICE, q->service));
     if (!ulid_is_zero(&q->id))
         require_for_query(n, &q->id);
 }

@@ -66,7 +66,7 @@ static void require_for_session(struct needs *n, const struct ulid *id)
     if (sessions_read(&n->control->store, c, n->turn, id, &node, &row, &n->mem))
         NEED(WRITE, SESSION, node_name(&c->catalog, &node));
     else
-        needs_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_SESSION);
+        needs_add_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_SESSION);
 }
 
 void needs_renew_session(struct needs *n, const void *request)
@@ -99,10 +99,10 @@ void needs_subscribe(struct needs *n, const void *request)
     const struct subscribe *r = request;
 
     for (uint32_t i = 0; i < r->patterns_n; i++) {
-        struct access_object both[2];
-        uint32_t count = authority_subscribed_topics(r->patterns[i], both);
+        struct access_object topics[2];
+        uint32_t count = authority_subscribed_topics(r->patterns[i], topics);
 
         for (uint32_t k = 0; k < count; k++)
-            needs_add(n, ACCESS_RIGHT_READ, both[k]);
+            needs_add(n, ACCESS_RIGHT_READ, topics[k]);
     }
 }

@@ -32,15 +32,15 @@ static const struct network_use *find_network(const struct network_attachment *a
 
 /* The name of a network is protected even while no service is on it, so that it cannot be joined before its stack is
  * deployed. require_for_join() covers the services on the network, which may belong to several stacks or to none. */
-void needs_network_name(struct needs *n, struct bytes stack, const struct network_use *use)
+void needs_add_network_name(struct needs *n, struct bytes stack, const struct network_use *use)
 {
     struct bytes owner = stack_owner(n->turn->state, STACK_NETWORK, use->name, &n->mem);
-    const char *own = arena_printf(&n->mem, BYTES_FMT "_", BYTES_ARG(stack));
+    const char *stack_prefix = arena_printf(&n->mem, BYTES_FMT "_", BYTES_ARG(stack));
 
     if (owner.len && !bytes_equal(owner, stack))
-        needs_owner(n, OBJECT_KIND_STACK, owner);
-    else if (!owner.len && stack.len && bytes_starts(use->name, bytes_str(own)))
-        needs_longer_stacks(n, stack, use->name, '_');
+        needs_add_owner(n, OBJECT_KIND_STACK, owner);
+    else if (!owner.len && stack.len && bytes_starts(use->name, bytes_str(stack_prefix)))
+        needs_add_longer_stacks(n, stack, use->name, '_');
     else if (!owner.len && (stack.len || use->external))
         NEED_ALL(RUN, SERVICE); /* any service may use it, and any stack may declare it */
 }
@@ -65,26 +65,26 @@ static void require_for_join(struct needs *n, struct bytes stack, const struct n
         shared = shared || same->external;
         owned = owned || !same->external;
         if (!same->external && (!stack.len || !bytes_equal(stack, theirs.stack)))
-            needs_owner(n, OBJECT_KIND_SERVICE, s->row.name);
+            needs_add_owner(n, OBJECT_KIND_SERVICE, s->row.name);
     }
     if (shared && !owned)
         NEED_ALL(RUN, NODE);
 }
 
-void needs_networks(struct needs *n, const struct service_spec *spec)
+void needs_add_networks(struct needs *n, const struct service_spec *spec)
 {
     const struct catalog *c = &n->control->context.catalog;
 
     if (!spec_is_private(spec))
         return;
-    const struct service *s = catalog_named(c, spec->name);
+    const struct service *s = catalog_find_current(c, spec->name);
     const struct service_spec *before = s ? service_spec(c, s) : NULL;
-    struct network_attachment wanted = attachment_of(spec, &n->mem), had = {0};
+    struct network_attachment wanted = attachment_of(spec, &n->mem), current = {0};
 
     if (spec_is_private(before) && bytes_equal(before->stack.name, spec->stack.name))
-        had = attachment_of(before, &n->mem);
+        current = attachment_of(before, &n->mem);
     for (uint32_t k = 0; k < wanted.networks_n; k++) {
-        const struct network_use *granted = find_network(&had, wanted.networks[k].name);
+        const struct network_use *granted = find_network(&current, wanted.networks[k].name);
 
         if (!granted || granted->external != wanted.networks[k].external)
             require_for_join(n, wanted.stack, &wanted.networks[k]);
@@ -97,28 +97,28 @@ void needs_networks(struct needs *n, const struct service_spec *spec)
  * the ingress opens them only on first use. */
 static unsigned find_reserved_port(struct needs *n, const struct published_port *p)
 {
-    struct ingress_settings ingress = ingress_effective(n->turn->state, &n->mem);
+    struct ingress_settings ingress = ingress_effective_settings(n->turn->state, &n->mem);
     bool off = ingress.hosts_n == 1 && bytes_equal_str(ingress.hosts[0], INGRESS_NONE);
-    const struct published_port own[] = {
+    const struct published_port reserved[] = {
         {.port = PORT_MESH, .more = PORT_RELAY - PORT_MESH, .protocol = p->protocol},
         {.port = ingress.http_port},
         {.port = ingress.https_port}};
     const struct published_port *found =
-        port_claims_find((struct port_claims){own, off ? 1 : 3}, p);
+        port_claims_find((struct port_claims){reserved, off ? 1 : 3}, p);
 
     return found ? port_overlap(found, p) : 0;
 }
 
-void needs_ports(struct needs *n, const struct service *s, const struct service_spec *spec)
+void needs_add_ports(struct needs *n, const struct service *s, const struct service_spec *spec)
 {
     const struct catalog *c = &n->control->context.catalog;
-    struct port_claims wanted = port_claims_of(spec, &n->mem);
-    struct port_claims had = port_claims_held(c, n->turn->state, s, &n->mem);
+    struct port_claims wanted = port_claims_from_spec(spec, &n->mem);
+    struct port_claims current = port_claims_list_all(c, n->turn->state, s, &n->mem);
     const struct service *other;
 
     for (uint32_t k = 0; k < wanted.count; k++) {
         const struct published_port *p = &wanted.items[k];
-        unsigned port = port_claims_same(had, p) ? 0 : find_reserved_port(n, p);
+        unsigned port = port_claims_find_exact(current, p) ? 0 : find_reserved_port(n, p);
 
         if (!port)
             continue;
@@ -127,16 +127,16 @@ void needs_ports(struct needs *n, const struct service *s, const struct service_
         NEED_ALL(RUN, NODE);
     }
     if (!wanted.count || authority_allows(n->who, ACCESS_RIGHT_RUN,
-                                          authority_all(OBJECT_KIND_SERVICE), /* why= */ NULL))
+                                          authority_wildcard(OBJECT_KIND_SERVICE), /* why= */ NULL))
         return;
     SERVICES_FOREACH(other, c)
     {
         struct port_claims theirs =
-            port_claims_held(c, n->turn->state, other == s ? NULL : other, &n->mem);
+            port_claims_list_all(c, n->turn->state, other == s ? NULL : other, &n->mem);
 
         for (uint32_t k = 0; k < wanted.count && theirs.count; k++) {
             const struct published_port *p = &wanted.items[k], *rival = port_claims_find(theirs, p);
-            const struct published_port *mine = rival ? port_claims_same(had, p) : NULL;
+            const struct published_port *mine = rival ? port_claims_find_exact(current, p) : NULL;
 
             /* Fixed ports of two services can be in use on different hosts, so neither loses its port. */
             if (!rival ||
@@ -144,30 +144,30 @@ void needs_ports(struct needs *n, const struct service *s, const struct service_
                 continue;
             n->cause.what = arena_printf(&n->mem, "port %u/%s", port_overlap(rival, p),
                                          port_protocol_name(p->protocol));
-            needs_owner(n, OBJECT_KIND_SERVICE, other->row.name);
+            needs_add_owner(n, OBJECT_KIND_SERVICE, other->row.name);
             break;
         }
     }
 }
 
-void needs_ingress(struct needs *n, const struct service *s, const struct service_spec *spec,
-                   struct bytes host)
+void needs_add_ingress(struct needs *n, const struct service *s, const struct service_spec *spec,
+                       struct bytes host)
 {
     const struct catalog *c = &n->control->context.catalog;
-    struct ingress_route route = {ingress_name_normal(host, &n->mem),
+    struct ingress_route route = {ingress_name_normalize(host, &n->mem),
                                   ingress_route_of(spec, 0, &n->mem).path};
     const struct ingress_claim *owner = ingress_claims_owner(c, route), *covered = NULL;
 
-    if (ingress_claims_held(c, s, route))
+    if (ingress_claims_find_own(c, s, route))
         return;
     n->cause.what = arena_printf(&n->mem, "the ingress name " BYTES_FMT, BYTES_ARG(route.name));
     if (owner)
-        needs_owner(n, OBJECT_KIND_SERVICE, owner->service->row.name);
+        needs_add_owner(n, OBJECT_KIND_SERVICE, owner->service->row.name);
     /* A wildcard's certificate is valid for the names that it covers, and it would receive their requests once their
      * owners release them. */
     while ((covered = ingress_claims_next_covered(c, route.name, covered)) != NULL) {
         if (!validate_is_allowed(n->who, ACCESS_RIGHT_RUN, covered->service->row.name)) {
-            needs_owner(n, OBJECT_KIND_SERVICE, covered->service->row.name);
+            needs_add_owner(n, OBJECT_KIND_SERVICE, covered->service->row.name);
             return;
         }
     }
@@ -192,14 +192,14 @@ static bool is_remote_name(struct bytes name)
            !bytes_equal_str(bytes_of(name.data + label, name.len - label), "localhost");
 }
 
-void needs_address(struct needs *n, struct bytes host)
+void needs_add_address(struct needs *n, struct bytes host)
 {
     enum ipaddr_scope scope = ipaddr_scope(host);
     bool remote = scope == IPADDR_PUBLIC || scope == IPADDR_PRIVATE;
     uint32_t address;
 
     if (scope == IPADDR_INVALID)
-        remote = is_remote_name(attachment_name(host, &n->mem));
+        remote = is_remote_name(attachment_normalize_name(host, &n->mem));
     else if (ipv4_parse(&address, host))
         remote = remote && !range_has(n->control->context.network->range, address);
     else /* an IPv4 address in IPv6 notation starts with a zero or a colon */
@@ -243,7 +243,7 @@ static bool is_protected_address(struct needs *n, struct bytes host)
     return range_has(network->range, address) && !is_own_container(n, host);
 }
 
-void needs_endpoint_address(struct needs *n, struct bytes host)
+void needs_add_endpoint_addr(struct needs *n, struct bytes host)
 {
     if (authority_is_admin(n->who) || !is_protected_address(n, host))
         return;
@@ -260,11 +260,11 @@ static bool is_checked_on_connect(const struct needs *n, struct bytes host)
 {
     uint32_t address;
 
-    return members_feature(n->control->context.catalog.members) >= FEATURE_NETWORKS &&
+    return members_feature_level(n->control->context.catalog.members) >= FEATURE_NETWORKS &&
            ipv4_parse(&address, host) && ipaddr_scope(host) == IPADDR_LOOPBACK;
 }
 
-void needs_url(struct needs *n, struct bytes url)
+void needs_add_url(struct needs *n, struct bytes url)
 {
     size_t from = bytes_starts(url, bytes_str("http://"))    ? 7
                   : bytes_starts(url, bytes_str("https://")) ? 8
@@ -286,7 +286,7 @@ void needs_url(struct needs *n, struct bytes url)
     for (to = from; to < end && url.data[to] != (brackets ? ']' : ':');)
         to++;
     if (!is_checked_on_connect(n, bytes_of(url.data + from, to - from)))
-        needs_address(n, bytes_of(url.data + from, to - from));
+        needs_add_address(n, bytes_of(url.data + from, to - from));
 }
 
 static bool has_own_network(const struct catalog *c, const struct service_spec *spec)
@@ -299,7 +299,7 @@ static bool has_own_network(const struct catalog *c, const struct service_spec *
 }
 
 /* On the host's network, any port that was not assigned to the instance belongs to another program. */
-void needs_forward(struct needs *n, struct bytes instance, uint16_t port)
+void needs_add_port_forward(struct needs *n, struct bytes instance, uint16_t port)
 {
     const struct context *c = &n->control->context;
     const struct instance *i = find_instance_for_exec(c, instance);
@@ -309,13 +309,13 @@ void needs_forward(struct needs *n, struct bytes instance, uint16_t port)
     const struct service_spec *spec =
         version_spec(n->turn->state, &i->service->id, instance_spec(i), &n->mem);
     const struct instance_row *row = instance_decode(i, &n->mem);
-    bool own = spec && has_own_network(&c->catalog, spec);
+    bool owns_port = spec && has_own_network(&c->catalog, spec);
 
     for (uint32_t k = 0; k < row->ports_n; k++)
-        own = own || row->ports[k].port == port;
+        owns_port = owns_port || row->ports[k].port == port;
     for (uint32_t k = 0; spec && spec->container.image.len && k < spec->ports_n; k++)
-        own = own || spec->ports[k].inside == port;
-    if (own)
+        owns_port = owns_port || spec->ports[k].inside == port;
+    if (owns_port)
         return;
     n->cause = (struct need_cause){
         .service = instance,

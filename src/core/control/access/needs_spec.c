@@ -31,20 +31,20 @@ struct spec_check {
 
 /* ---- names that stacks own ---- */
 
-void needs_longer_stacks(struct needs *n, struct bytes stack, struct bytes name, char separator)
+void needs_add_longer_stacks(struct needs *n, struct bytes stack, struct bytes name, char separator)
 {
     for (size_t len = stack.len + 1; len < name.len; len++) {
         struct stack_row row;
 
         if (name.data[len] == (uint8_t)separator &&
             stack_row_get(n->turn->state, STACK_ITSELF, bytes_of(name.data, len), &row, &n->mem))
-            needs_owner(n, OBJECT_KIND_STACK, row.name);
+            needs_add_owner(n, OBJECT_KIND_STACK, row.name);
     }
 }
 
 /* A caller may use a volume if it may run the volume's owner. A stack creates only volumes with its own prefix, so
  * that it cannot squat on the name of another stack's volume. */
-void needs_volume(struct needs *n, struct bytes name, struct bytes own_stack)
+void needs_add_volume(struct needs *n, struct bytes name, struct bytes own_stack)
 {
     const struct volume *v = volumes_find(&n->control->context.catalog.volumes, name);
     struct bytes owner =
@@ -52,18 +52,18 @@ void needs_volume(struct needs *n, struct bytes name, struct bytes own_stack)
     struct bytes prefix = bytes_str(arena_printf(&n->mem, BYTES_FMT "_", BYTES_ARG(own_stack)));
 
     if (owner.len) {
-        needs_owner(n, OBJECT_KIND_STACK, owner);
+        needs_add_owner(n, OBJECT_KIND_STACK, owner);
     } else if (v && v->service.len) {
-        needs_owner(n, OBJECT_KIND_SERVICE, v->service);
+        needs_add_owner(n, OBJECT_KIND_SERVICE, v->service);
     } else if (!v && own_stack.len && bytes_starts(name, prefix)) {
         NEED(RUN, STACK, own_stack);
-        needs_longer_stacks(n, own_stack, name, '_');
+        needs_add_longer_stacks(n, own_stack, name, '_');
     } else {
         NEED_ALL(RUN, SERVICE);
     }
 }
 
-void needs_pushed_image(struct needs *n, struct bytes reference)
+void needs_add_pushed_image(struct needs *n, struct bytes reference)
 {
     struct image_owner owner = image_reference_owner(reference);
 
@@ -76,7 +76,7 @@ void needs_pushed_image(struct needs *n, struct bytes reference)
 /* Adds the permissions for the service itself, regardless of its fields. */
 static void require_for_service(struct needs *n, const struct service_spec *spec)
 {
-    struct access_object service = authority_one(OBJECT_KIND_SERVICE, spec->name);
+    struct access_object service = authority_object(OBJECT_KIND_SERVICE, spec->name);
     struct authority_verdict verdict = {0};
 
     if (spec->stack.name.len) {
@@ -90,14 +90,14 @@ static void require_for_service(struct needs *n, const struct service_spec *spec
 
     if (!spec->stack.name.len || denied || catalog_find(&n->control->context.catalog, spec->name))
         needs_add(n, ACCESS_RIGHT_RUN, service);
-    if (bytes_starts(spec->name, bytes_str(OWN_SERVICES)))
+    if (bytes_starts(spec->name, bytes_str(SYSTEM_SERVICE_PREFIX)))
         NEED_ALL(RUN, ANY);
 }
 
 /* ---- one value ---- */
 
-static bool reaches_host(const struct service_spec *spec, const struct spec_value *value,
-                         struct bytes text)
+static bool gives_host_access(const struct service_spec *spec, const struct spec_value *value,
+                              struct bytes text)
 {
     switch (value->field->rule.needs) {
     case WIRE_NEEDS_HOST_USER:
@@ -106,7 +106,7 @@ static bool reaches_host(const struct service_spec *spec, const struct spec_valu
         return image_reference_is_layout(text);
     case WIRE_NEEDS_HOST_CAPABILITY:
         return (capabilities_parse(text) &
-                ~capabilities_harmless(spec->network.mode != NETWORK_MODE_HOST)) != 0;
+                ~capabilities_safe_set(spec->network.mode != NETWORK_MODE_HOST)) != 0;
     case WIRE_NEEDS_HOST_SCORE:
         return spec->container.oom_score_adj < 0;
     case WIRE_NEEDS_HOST_LIMIT:
@@ -127,7 +127,7 @@ static void require_for_reference(const struct spec_check *check, enum access_ri
     struct bytes current = s ? s->row.name : name, stack = check->spec->stack.name;
 
     if (validate_is_allowed(n->who, permission, current) ||
-        spec_claims_requested(check->request, name))
+        spec_claims_find_spec(check->request, name))
         return;
     /* No rule covers a service of the same stack that is not deployed yet. */
     if (permission == ACCESS_RIGHT_SEE && !s && stack.len &&
@@ -136,7 +136,7 @@ static void require_for_reference(const struct spec_check *check, enum access_ri
                                                                 : check->spec->name.len)))
         return;
     n->cause.is_owner = !bytes_equal(current, name);
-    needs_add(n, permission, authority_one(OBJECT_KIND_SERVICE, current));
+    needs_add(n, permission, authority_object(OBJECT_KIND_SERVICE, current));
 }
 
 static void require_for_claim(struct spec_check *check, const struct spec_value *value)
@@ -144,15 +144,15 @@ static void require_for_claim(struct spec_check *check, const struct spec_value 
     struct needs *n = check->needs;
 
     if (value->field->rule.needs == WIRE_NEEDS_INGRESS) {
-        needs_ingress(n, check->service, check->spec, *value->text);
+        needs_add_ingress(n, check->service, check->spec, *value->text);
     } else if (value->field->rule.needs == WIRE_NEEDS_PORT) {
         if (!check->ports_done)
-            needs_ports(n, check->service, check->spec);
+            needs_add_ports(n, check->service, check->spec);
         check->ports_done = true;
     } else if (value->text) {
-        needs_network_name(n, check->spec->stack.name, value->owner);
+        needs_add_network_name(n, check->spec->stack.name, value->owner);
     } else {
-        needs_networks(n, check->spec);
+        needs_add_networks(n, check->spec);
     }
 }
 
@@ -169,19 +169,19 @@ static void require_for_value(struct spec_check *check, const struct spec_value 
     case WIRE_NEEDS_HOST_CAPABILITY:
     case WIRE_NEEDS_HOST_SCORE:
     case WIRE_NEEDS_HOST_LIMIT:
-        if (reaches_host(check->spec, value, text))
+        if (gives_host_access(check->spec, value, text))
             NEED_ALL(RUN, NODE);
         break;
     case WIRE_NEEDS_HOST_IMAGE:
-        if (reaches_host(check->spec, value, text))
+        if (gives_host_access(check->spec, value, text))
             NEED_ALL(RUN, NODE);
-        needs_pushed_image(n, text);
+        needs_add_pushed_image(n, text);
         break;
     case WIRE_NEEDS_HOST_URL:
-        needs_url(n, text);
+        needs_add_url(n, text);
         break;
     case WIRE_NEEDS_HOST_ADDRESS:
-        needs_address(n, text);
+        needs_add_address(n, text);
         break;
     case WIRE_NEEDS_SECRET:
         if (!bytes_starts(text, bytes_str(SEALED_FILE_PREFIX)))
@@ -189,21 +189,21 @@ static void require_for_value(struct spec_check *check, const struct spec_value 
         break;
     case WIRE_NEEDS_PUBLISH:
     case WIRE_NEEDS_FUNCTION:
-        needs_add(n, ACCESS_RIGHT_WRITE, authority_topics(text));
+        needs_add(n, ACCESS_RIGHT_WRITE, authority_topic_object(text));
         break;
     case WIRE_NEEDS_SUBSCRIBE:
-        needs_add(n, ACCESS_RIGHT_READ, authority_topics(text));
+        needs_add(n, ACCESS_RIGHT_READ, authority_topic_object(text));
         break;
     case WIRE_NEEDS_STREAM:
         NEED(READ, STREAM, text);
         break;
     case WIRE_NEEDS_VOLUME:
         if (spec_mounts_volume(check->spec, text))
-            needs_volume(n, text, check->spec->stack.name);
+            needs_add_volume(n, text, check->spec->stack.name);
         break;
     case WIRE_NEEDS_STACK: /* require_for_service() has added the stack itself */
         if (!check->service)
-            needs_longer_stacks(n, text, check->spec->name, '-');
+            needs_add_longer_stacks(n, text, check->spec->name, '-');
         break;
     case WIRE_NEEDS_SEE:
         require_for_reference(check, ACCESS_RIGHT_SEE, text);
@@ -246,11 +246,13 @@ static bool is_already_granted(const struct spec_check *check, struct spec_value
     const struct service_spec *current = check->service ? service_spec(c, check->service) : NULL;
 
     return current && (check->exempt >> value.field->rule.needs & 1) &&
-           reaches_host(current, &value, text) && !spec_walk(current, is_different_value, &value);
+           gives_host_access(current, &value, text) &&
+           !spec_walk(current, is_different_value, &value);
 }
 
 /* Names the cause in the terms of a service file, which differ from some field names. */
-static const char *cause_of(const struct spec_value *value, struct bytes text, struct arena *mem)
+static const char *describe_cause(const struct spec_value *value, struct bytes text,
+                                  struct arena *mem)
 {
     switch (value->field->rule.needs) {
     case WIRE_NEEDS_HOST_USER:
@@ -290,8 +292,8 @@ static bool visit_value(void *arg, const struct spec_value *value)
 
     if (value->field->rule.needs == WIRE_NEEDS_NONE)
         return true;
-    n->cause =
-        (struct need_cause){.service = check->spec->name, .what = cause_of(value, text, &n->mem)};
+    n->cause = (struct need_cause){.service = check->spec->name,
+                                   .what = describe_cause(value, text, &n->mem)};
     require_for_value(check, value, text);
     if (n->count > before && is_already_granted(check, *value, text))
         n->count = before;
@@ -302,7 +304,7 @@ static bool visit_value(void *arg, const struct spec_value *value)
 static void require_for_spec(struct needs *n, const struct apply *request,
                              const struct service_spec *spec, unsigned exempt)
 {
-    const struct service *s = catalog_named(&n->control->context.catalog, spec->name);
+    const struct service *s = catalog_find_current(&n->control->context.catalog, spec->name);
 
     spec_walk(spec, visit_value,
               &(struct spec_check){
@@ -310,7 +312,7 @@ static void require_for_spec(struct needs *n, const struct apply *request,
 }
 
 /* A reference that the service already has reveals nothing new, so it needs no `see` permission. */
-void needs_apply(struct needs *n, const struct apply *request)
+void needs_add_apply(struct needs *n, const struct apply *request)
 {
     for (uint32_t i = 0; i < request->specs_n; i++) {
         require_for_service(n, &request->specs[i]);
@@ -336,16 +338,16 @@ static bool removes_isolation(const struct service_spec *current, const struct s
 
 /* A rollback must not restore a field that an administrator has removed. In a batch, the version that it replaces is
  * not known in advance. */
-void needs_rollback(struct needs *n, struct bytes service, const struct ulid *version)
+void needs_add_rollback(struct needs *n, struct bytes service, const struct ulid *version)
 {
     const struct catalog *c = &n->control->context.catalog;
-    const struct service *s = catalog_named(c, service);
+    const struct service *s = catalog_find_current(c, service);
     const struct service_spec *current = s ? service_spec(c, s) : NULL;
 
     if (!current || (!n->in_batch && revise_only_confirms(s, version)))
         return;
-    struct draft r = {.control = n->control, .turn = n->turn};
-    const struct service_spec *previous = revise_previous(&r, s, version);
+    struct draft draft = {.control = n->control, .turn = n->turn};
+    const struct service_spec *previous = revise_find_previous(&draft, s, version);
 
     if (previous) {
         struct service_spec *spec = arena_alloc(&n->mem, sizeof(*spec));
@@ -360,7 +362,7 @@ void needs_rollback(struct needs *n, struct bytes service, const struct ulid *ve
             NEED_ALL(RUN, NODE);
         n->cause = (struct need_cause){0};
     }
-    draft_deinit(&r);
+    draft_deinit(&draft);
 }
 
 static bool visit_bus(void *arg, const struct spec_value *value)
@@ -368,7 +370,7 @@ static bool visit_bus(void *arg, const struct spec_value *value)
     return !(BUS_KINDS >> value->field->rule.needs & 1) || visit_value(arg, value);
 }
 
-void needs_bus_key(struct needs *n, const struct service_spec *spec)
+void needs_add_bus_key(struct needs *n, const struct service_spec *spec)
 {
     require_for_service(n, spec);
     spec_walk(spec, visit_bus, &(struct spec_check){.needs = n, .spec = spec});

@@ -8,7 +8,7 @@ struct usage {
     int64_t bytes;
 };
 
-static int64_t size_of(const struct row *row, struct arena *mem)
+static int64_t key_row_size(const struct row *row, struct arena *mem)
 {
     struct key_row key = {0};
     struct wire_error err;
@@ -19,7 +19,7 @@ static int64_t size_of(const struct row *row, struct arena *mem)
 
 /* ---- keys ---- */
 
-static bool is_first_of_key(const struct change_keys *request, uint32_t at)
+static bool is_first_op_on_key(const struct change_keys *request, uint32_t at)
 {
     uint32_t i = 0;
 
@@ -44,8 +44,8 @@ static struct usage estimate_growth(const struct turn *t, const struct change_ke
 
         added.keys += !stored;
         added.bytes += (int64_t)(op->key.len + op->value.len);
-        if (stored && is_first_of_key(request, i))
-            added.bytes -= size_of(stored, mem);
+        if (stored && is_first_op_on_key(request, i))
+            added.bytes -= key_row_size(stored, mem);
     }
     return added;
 }
@@ -68,7 +68,7 @@ static uint32_t list_writable_scopes(const struct authority_subject *who,
             if (rule->may >= ACCESS_RIGHT_WRITE && rule->on.kind == OBJECT_KIND_KEY)
                 (*ret)[n++] = rule->on;
             else if (rule->may >= ACCESS_RIGHT_WRITE && rule->on.kind == OBJECT_KIND_ANY)
-                (*ret)[n++] = authority_all(OBJECT_KIND_KEY);
+                (*ret)[n++] = authority_wildcard(OBJECT_KIND_KEY);
         }
     }
     return n;
@@ -80,8 +80,8 @@ static bool has_key(const struct access_object *scope, struct bytes key)
 }
 
 /* Each key is counted only in the first scope that contains it. */
-static struct usage usage_of(const struct turn *t, const struct authority_subject *who,
-                             struct arena *mem)
+static struct usage measure_usage(const struct turn *t, const struct authority_subject *who,
+                                  struct arena *mem)
 {
     struct access_object *scopes;
     uint32_t n = list_writable_scopes(who, &scopes, mem);
@@ -96,12 +96,12 @@ static struct usage usage_of(const struct turn *t, const struct authority_subjec
 
             while (!has_key(&scopes[first], row->key))
                 first++;
-            if (first < i ||
-                !authority_allows(who, ACCESS_RIGHT_WRITE, authority_one(OBJECT_KIND_KEY, row->key),
-                                  /* why= */ NULL))
+            if (first < i || !authority_allows(who, ACCESS_RIGHT_WRITE,
+                                               authority_object(OBJECT_KIND_KEY, row->key),
+                                               /* why= */ NULL))
                 continue;
             used.keys++;
-            used.bytes += who->limits.bytes ? size_of(row, mem) : 0;
+            used.bytes += who->limits.bytes ? key_row_size(row, mem) : 0;
         }
     }
     return used;
@@ -118,7 +118,7 @@ static const char *check_key_quotas(const struct turn *t, struct bytes payload,
         return NULL;
     struct usage added = estimate_growth(t, &request, mem);
     bool by_keys = limits->keys && added.keys, by_bytes = limits->bytes && added.bytes > 0;
-    struct usage used = by_keys || by_bytes ? usage_of(t, who, mem) : (struct usage){0};
+    struct usage used = by_keys || by_bytes ? measure_usage(t, who, mem) : (struct usage){0};
 
     if (by_keys && used.keys + added.keys > limits->keys)
         return arena_printf(
@@ -134,20 +134,21 @@ static const char *check_key_quotas(const struct turn *t, struct bytes payload,
 
 /* ---- services ---- */
 
-static uint32_t count_new(const struct catalog *all, const struct service_spec *specs, uint32_t n)
+static uint32_t count_new_services(const struct catalog *catalog, const struct service_spec *specs,
+                                   uint32_t n)
 {
     uint32_t added = 0;
 
     for (uint32_t i = 0; i < n; i++) {
-        const struct service *s = catalog_named(all, specs[i].name);
+        const struct service *s = catalog_find_current(catalog, specs[i].name);
 
-        added += !s || !service_exists(all, s);
+        added += !s || !service_exists(catalog, s);
     }
     return added;
 }
 
 /* An upper bound: services that a batch removes or applies twice are not subtracted. */
-static uint32_t count_created(const struct catalog *all, const struct incoming *in,
+static uint32_t count_created(const struct catalog *catalog, const struct incoming *in,
                               struct arena *mem)
 {
     struct submit_batch batch;
@@ -158,28 +159,28 @@ static uint32_t count_created(const struct catalog *all, const struct incoming *
     if (in->envelope->kind == WIRE_APPLY)
         return apply_decode(&apply, in->payload, mem, &err)
                    ? 0
-                   : count_new(all, apply.specs, apply.specs_n);
+                   : count_new_services(catalog, apply.specs, apply.specs_n);
     if (submit_batch_decode(&batch, in->payload, mem, &err))
         return 0;
     for (uint32_t i = 0; i < batch.steps_n; i++)
-        added += count_new(all, batch.steps[i].specs, batch.steps[i].specs_n);
+        added += count_new_services(catalog, batch.steps[i].specs, batch.steps[i].specs_n);
     return added;
 }
 
-static const char *check_service_quota(const struct catalog *all, const struct incoming *in,
+static const char *check_service_quota(const struct catalog *catalog, const struct incoming *in,
                                        const struct authority_subject *who, struct arena *mem)
 {
-    uint32_t added = count_created(all, in, mem), used = 0;
+    uint32_t added = count_created(catalog, in, mem), used = 0;
     const struct service *s;
 
     if (!added)
         return NULL;
-    SERVICES_FOREACH(s, all)
+    SERVICES_FOREACH(s, catalog)
     {
-        used +=
-            service_exists(all, s) &&
-            authority_allows(who, ACCESS_RIGHT_RUN, authority_one(OBJECT_KIND_SERVICE, s->row.name),
-                             /* why= */ NULL);
+        used += service_exists(catalog, s) &&
+                authority_allows(who, ACCESS_RIGHT_RUN,
+                                 authority_object(OBJECT_KIND_SERVICE, s->row.name),
+                                 /* why= */ NULL);
     }
     if (used + added <= who->limits.services)
         return NULL;

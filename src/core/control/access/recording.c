@@ -10,8 +10,8 @@
 #include "core/wire/telemetry_rules.h"
 
 /* Objects that put_roles names, besides those of its permissions. */
-#define NAMED_MAX PUT_ROLES_ROLES_MAX_ITEMS
-#define NAMED_FEW 3 /* the same for other requests: a token's name, accessor and issuer */
+#define ROLE_OBJECTS_MAX  PUT_ROLES_ROLES_MAX_ITEMS
+#define EXTRA_OBJECTS_MAX 3 /* the same for other requests: a token's name, accessor and issuer */
 
 void recording_deinit(struct recording *r)
 {
@@ -123,8 +123,8 @@ static void begin_entry(struct recording *r, const struct incoming *in,
                                     .from = format_origin(r, decision->from),
                                     .result = bytes_str(decision->allowed ? "allowed" : "refused"),
                                     .why = decision->why};
-    add_permission_objects(r, decision,
-                           in->envelope->kind == WIRE_PUT_ROLES ? NAMED_MAX : NAMED_FEW);
+    add_permission_objects(
+        r, decision, in->envelope->kind == WIRE_PUT_ROLES ? ROLE_OBJECTS_MAX : EXTRA_OBJECTS_MAX);
 }
 
 /* The holder of a key chooses its own name, so the key's id is logged in place of a token's accessor. */
@@ -155,55 +155,55 @@ static void write_lines(struct recording *r, struct audit *a, struct turn *t)
 
 struct description {
     struct recording *recording;
-    bool by_host; /* the caller is the daemon itself or the owner of its socket */
+    bool is_local; /* the caller is the daemon itself or the owner of its socket */
     struct buf detail;
 };
 
-static void add_named_object(struct description *x, const char *kind, struct bytes text)
+static void add_named_object(struct description *d, const char *kind, struct bytes text)
 {
     struct buf object = {0};
 
     buf_printf(&object, "%s:" BYTES_FMT, kind, BYTES_ARG(text));
     if (text.len)
-        add_object(x->recording, &object);
+        add_object(d->recording, &object);
     buf_deinit(&object);
 }
 
-static void describe_change(struct description *x, const struct change *request)
+static void describe_change(struct description *d, const struct change *request)
 {
-    x->recording->entry.verb = bytes_str(command_kind_name(request->kind));
-    x->recording->entry.command = request->id;
+    d->recording->entry.verb = bytes_str(command_kind_name(request->kind));
+    d->recording->entry.command = request->id;
     if (request->kind == COMMAND_KIND_SCALE)
-        buf_printf(&x->detail, "to %u", (unsigned)request->count);
+        buf_printf(&d->detail, "to %u", (unsigned)request->count);
     else if (request->kind == COMMAND_KIND_UNDO && !ulid_is_zero(&request->command))
-        buf_printf(&x->detail, "of the command %s", ulid_text(&request->command).s);
+        buf_printf(&d->detail, "of the command %s", ulid_text(&request->command).s);
     else if (request->purge)
-        buf_str(&x->detail, "with its data");
+        buf_str(&d->detail, "with its data");
     if (request->why.len)
-        buf_printf(&x->detail, "%s" BYTES_FMT, x->detail.len ? ", " : "", BYTES_ARG(request->why));
+        buf_printf(&d->detail, "%s" BYTES_FMT, d->detail.len ? ", " : "", BYTES_ARG(request->why));
 }
 
-static void describe_batch(struct description *x, const struct submit_batch *request)
+static void describe_batch(struct description *d, const struct submit_batch *request)
 {
-    x->recording->entry.command = request->id;
+    d->recording->entry.command = request->id;
     for (uint32_t i = 0; i < request->steps_n; i++) {
         const struct change *change = request->steps[i].change;
 
-        buf_printf(&x->detail, "%s%s", i ? ", " : "",
+        buf_printf(&d->detail, "%s%s", i ? ", " : "",
                    command_kind_name(change ? change->kind : COMMAND_KIND_APPLY));
     }
 }
 
 /* The request needs a permission on everything, but affects one stream. */
-static void describe_bus_change(struct description *x, const struct bus_change *request)
+static void describe_bus_change(struct description *d, const struct bus_change *request)
 {
-    x->recording->entry.verb = bytes_str(bus_change_kind_name(request->kind));
-    x->recording->objects_n = 0;
-    add_named_object(x, "stream", request->name);
-    x->recording->needed_n = x->recording->objects_n;
+    d->recording->entry.verb = bytes_str(bus_change_kind_name(request->kind));
+    d->recording->objects_n = 0;
+    add_named_object(d, "stream", request->name);
+    d->recording->needed_n = d->recording->objects_n;
 }
 
-static void describe_keys(struct description *x, const struct change_keys *request)
+static void describe_keys(struct description *d, const struct change_keys *request)
 {
     uint64_t seen = 0;
 
@@ -211,100 +211,100 @@ static void describe_keys(struct description *x, const struct change_keys *reque
         uint64_t bit = UINT64_C(1) << ((unsigned)request->ops[i].kind % 64);
 
         if (!(seen & bit))
-            buf_printf(&x->detail, "%s%s", seen ? ", " : "",
+            buf_printf(&d->detail, "%s%s", seen ? ", " : "",
                        key_op_kind_name(request->ops[i].kind));
         seen |= bit;
     }
 }
 
-static void describe_roles(struct description *x, const struct put_roles *request)
+static void describe_roles(struct description *d, const struct put_roles *request)
 {
     for (uint32_t i = 0; i < request->roles_n; i++)
-        add_named_object(x, "role", request->roles[i].name);
+        add_named_object(d, "role", request->roles[i].name);
 }
 
 /* The daemon creates the token for a sign-in, but the line is attributed to the user. */
-static void describe_sign_in(struct description *x, const struct token_row *token,
+static void describe_sign_in(struct description *d, const struct token_row *token,
                              struct bytes accessor)
 {
-    struct audit_entry *entry = &x->recording->entry;
+    struct audit_entry *entry = &d->recording->entry;
 
-    add_named_object(x, "issuer", token->login);
+    add_named_object(d, "issuer", token->login);
     entry->verb = bytes_str("login");
     entry->who = token->name;
     entry->accessor = accessor;
     entry->permission = entry->rule = (struct bytes){0};
 }
 
-static void describe_token(struct description *x, const struct put_token *request)
+static void describe_token(struct description *d, const struct put_token *request)
 {
     const struct token_row *token = &request->token;
     struct bytes accessor = token->accessor,
                  hash = bytes_of(request->hash.b, sizeof(request->hash.b));
 
     if (!accessor.len && !request->change)
-        accessor = arena_bytes(&x->recording->mem, bytes_str(bearer_uuid(hash).s));
-    add_named_object(x, "token", token->name);
-    add_named_object(x, "token", accessor);
-    if (x->by_host && token->login.len && !request->change)
-        describe_sign_in(x, token, accessor);
+        accessor = arena_bytes(&d->recording->mem, bytes_str(bearer_uuid(hash).s));
+    add_named_object(d, "token", token->name);
+    add_named_object(d, "token", accessor);
+    if (d->is_local && token->login.len && !request->change)
+        describe_sign_in(d, token, accessor);
     for (uint32_t i = 0; i < token->roles_n; i++)
-        buf_printf(&x->detail, "%s" BYTES_FMT, i ? ", " : "roles ", BYTES_ARG(token->roles[i]));
+        buf_printf(&d->detail, "%s" BYTES_FMT, i ? ", " : "roles ", BYTES_ARG(token->roles[i]));
 }
 
-static void describe_revocation(struct description *x, const struct revoke_token *request)
+static void describe_revocation(struct description *d, const struct revoke_token *request)
 {
-    add_named_object(x, "token", request->token.len ? request->token : x->recording->entry.who);
+    add_named_object(d, "token", request->token.len ? request->token : d->recording->entry.who);
     if (!request->token.len)
-        add_named_object(x, "token", x->recording->entry.accessor);
+        add_named_object(d, "token", d->recording->entry.accessor);
 }
 
-static void describe_settings(struct description *x, const struct put_audit_settings *request)
+static void describe_settings(struct description *d, const struct put_audit_settings *request)
 {
-    x->recording->entry.verb = bytes_str(request->on ? "audit_on" : "audit_off");
+    d->recording->entry.verb = bytes_str(request->on ? "audit_on" : "audit_off");
     if (request->on)
-        audit_print_settings(&x->detail, request->size_bytes, request->age_ms, request->all);
+        audit_print_settings(&d->detail, request->size_bytes, request->age_ms, request->all);
 }
 
-static void describe_residency(struct description *x, const struct put_residency *request)
+static void describe_residency(struct description *d, const struct put_residency *request)
 {
     if (request->place)
-        buf_str(&x->detail, "the cluster's place");
+        buf_str(&d->detail, "the cluster's place");
     else
-        buf_printf(&x->detail, "rules: %u", (unsigned)request->rules_n);
+        buf_printf(&d->detail, "rules: %u", (unsigned)request->rules_n);
 }
 
 /* Lists the destinations, unless the settings are invalid: a rejected URL may contain a password. */
-static void describe_telemetry(struct description *x, const struct telemetry_settings *s)
+static void describe_telemetry(struct description *d, const struct telemetry_settings *s)
 {
     uint32_t sinks = telemetry_rules_sinks(s);
     struct buf why = {0};
     bool valid = telemetry_rules_check(s, &why);
 
     buf_deinit(&why);
-    buf_str(&x->detail, sinks ? "" : "off");
+    buf_str(&d->detail, sinks ? "" : "off");
     for (unsigned i = 0; valid && i < TELEMETRY_SINKS; i++) {
         enum telemetry_sink sink = (enum telemetry_sink)i;
 
         if (!(sinks & TELEMETRY_SINK_BIT(sink)))
             continue;
-        buf_str(&x->detail, x->detail.len ? ", " : "");
+        buf_str(&d->detail, d->detail.len ? ", " : "");
         if (sink == TELEMETRY_SINK_SYSLOG && s->syslog.len)
-            buf_printf(&x->detail, "syslog " BYTES_FMT, BYTES_ARG(s->syslog));
-        else if (!telemetry_rules_url(&x->detail, s, sink))
-            buf_str(&x->detail, telemetry_sink_name(sink));
+            buf_printf(&d->detail, "syslog " BYTES_FMT, BYTES_ARG(s->syslog));
+        else if (!telemetry_rules_print_url(&d->detail, s, sink))
+            buf_str(&d->detail, telemetry_sink_name(sink));
     }
 }
 
-static void describe_login(struct description *x, const struct put_login *request)
+static void describe_login(struct description *d, const struct put_login *request)
 {
-    add_named_object(x, "issuer", request->login.name);
-    buf_str(&x->detail, request->drop ? "removed" : "");
+    add_named_object(d, "issuer", request->login.name);
+    buf_str(&d->detail, request->drop ? "removed" : "");
 }
 
 /* Logs only the program name, because arguments may contain passwords. Returns false if the request continues an
  * existing session. */
-static bool describe_exec(struct description *x, const struct exec *request)
+static bool describe_exec(struct description *d, const struct exec *request)
 {
     struct bytes program = request->argv_n ? request->argv[0] : bytes_str("the profiler");
     size_t len = 0;
@@ -312,63 +312,63 @@ static bool describe_exec(struct description *x, const struct exec *request)
     while (len < program.len && (!request->argv_n || program.data[len] > ' ') &&
            program.data[len] != '=')
         len++;
-    buf_append(&x->detail, program.data, len);
+    buf_append(&d->detail, program.data, len);
     return request->argv_n || request->profile_ms;
 }
 
 /* Returns false if the request should not be logged. */
-static bool describe_by_kind(struct description *x, enum wire_kind kind, const void *request)
+static bool describe_by_kind(struct description *d, enum wire_kind kind, const void *request)
 {
     if (kind == WIRE_CHANGE)
-        describe_change(x, request);
+        describe_change(d, request);
     else if (kind == WIRE_APPLY)
-        x->recording->entry.command = ((const struct apply *)request)->id;
+        d->recording->entry.command = ((const struct apply *)request)->id;
     else if (kind == WIRE_SUBMIT_BATCH)
-        describe_batch(x, request);
+        describe_batch(d, request);
     else if (kind == WIRE_MAINTAIN)
-        buf_str(&x->detail, ((const struct maintain *)request)->on ? "on" : "off");
+        buf_str(&d->detail, ((const struct maintain *)request)->on ? "on" : "off");
     else if (kind == WIRE_BUS_CHANGE)
-        describe_bus_change(x, request);
+        describe_bus_change(d, request);
     else if (kind == WIRE_CHANGE_KEYS)
-        describe_keys(x, request);
+        describe_keys(d, request);
     else if (kind == WIRE_PUT_ROLES)
-        describe_roles(x, request);
+        describe_roles(d, request);
     else if (kind == WIRE_DROP_ROLE)
-        add_named_object(x, "role", ((const struct drop_role *)request)->name);
+        add_named_object(d, "role", ((const struct drop_role *)request)->name);
     else if (kind == WIRE_PUT_TOKEN)
-        describe_token(x, request);
+        describe_token(d, request);
     else if (kind == WIRE_REVOKE_TOKEN)
-        describe_revocation(x, request);
+        describe_revocation(d, request);
     else if (kind == WIRE_PUT_LOGIN)
-        describe_login(x, request);
+        describe_login(d, request);
     else if (kind == WIRE_FORGET)
-        add_named_object(x, "node", ((const struct forget *)request)->node);
+        add_named_object(d, "node", ((const struct forget *)request)->node);
     else if (kind == WIRE_PUT_REALM)
-        add_named_object(x, "realm", ((const struct put_realm *)request)->name);
+        add_named_object(d, "realm", ((const struct put_realm *)request)->name);
     else if (kind == WIRE_DROP_REALM)
-        add_named_object(x, "realm", ((const struct drop_realm *)request)->name);
+        add_named_object(d, "realm", ((const struct drop_realm *)request)->name);
     else if (kind == WIRE_TAKE_REALM)
-        add_named_object(x, "realm", ((const struct take_realm *)request)->name);
+        add_named_object(d, "realm", ((const struct take_realm *)request)->name);
     else if (kind == WIRE_PUT_AUDIT_SETTINGS)
-        describe_settings(x, request);
+        describe_settings(d, request);
     else if (kind == WIRE_PUT_TELEMETRY)
-        describe_telemetry(x, &((const struct put_telemetry *)request)->settings);
+        describe_telemetry(d, &((const struct put_telemetry *)request)->settings);
     else if (kind == WIRE_PUT_RESIDENCY)
-        describe_residency(x, request);
+        describe_residency(d, request);
     else if (kind == WIRE_PUT_HEAL_FLOWS)
-        buf_str(&x->detail, ((const struct put_heal_flows *)request)->flows.on ? "on" : "off");
+        buf_str(&d->detail, ((const struct put_heal_flows *)request)->flows.on ? "on" : "off");
     else if (kind == WIRE_GET_BUS)
         /* With a token and no service, it only queries the servers' addresses. */
-        return ((const struct get_bus *)request)->service.len || !x->recording->entry.accessor.len;
-    return kind != WIRE_EXEC || describe_exec(x, request);
+        return ((const struct get_bus *)request)->service.len || !d->recording->entry.accessor.len;
+    return kind != WIRE_EXEC || describe_exec(d, request);
 }
 
 static bool describe_request(struct recording *r, const struct incoming *in)
 {
     const struct wire_kind_info *info = frame_kind(in->envelope->kind);
-    struct description x = {.recording = r, .by_host = in->who.kind == PRINCIPAL_KIND_LOCAL};
+    struct description d = {.recording = r, .is_local = in->who.kind == PRINCIPAL_KIND_LOCAL};
     struct wire_error err;
-    bool wanted = true;
+    bool should_log = true;
 
     if (!info ||
         (authority_verb_of(info->kind) == AUTHORITY_REGISTER && info->kind != WIRE_MAINTAIN))
@@ -376,10 +376,10 @@ static bool describe_request(struct recording *r, const struct incoming *in)
     void *request = arena_alloc(&r->mem, info->type->size);
 
     if (wire_decode(request, info->type, in->payload, &r->mem, &err) == 0)
-        wanted = describe_by_kind(&x, info->kind, request);
-    r->entry.detail = move_to_arena(r, &x.detail);
-    buf_deinit(&x.detail);
-    return wanted;
+        should_log = describe_by_kind(&d, info->kind, request);
+    r->entry.detail = move_to_arena(r, &d.detail);
+    buf_deinit(&d.detail);
+    return should_log;
 }
 
 /* ---- refusals ---- */
@@ -414,11 +414,11 @@ void recording_add_decision(struct recording *r, struct audit *a, struct turn *t
         return;
     recording_finish(r, a, t);
     begin_entry(r, in, decision);
-    r->open = describe_request(r, in);
+    r->in_progress = describe_request(r, in);
     set_key_accessor(r, in, decision);
     r->route = in->route;
     r->correlation = in->envelope->correlation;
-    r->effects_from = t->out->count;
+    r->first_effect = t->out->count;
 }
 
 /* ---- the outcome of a change ---- */
@@ -432,7 +432,7 @@ static enum fail_code read_response(struct recording *r, const struct turn *t)
     struct failed failed;
     struct frame frame;
 
-    for (size_t i = r->effects_from; i < t->out->count; i++) {
+    for (size_t i = r->first_effect; i < t->out->count; i++) {
         const struct effect *e = &t->out->items[i];
 
         if (e->kind != EFFECT_REPLY || e->reply.route != r->route ||
@@ -452,7 +452,7 @@ static enum fail_code read_response(struct recording *r, const struct turn *t)
 /* Delays the change's outgoing effects until its audit line is on disk. */
 static void hold_effects(const struct recording *r, struct turn *t)
 {
-    for (size_t i = r->effects_from; i < t->out->count; i++) {
+    for (size_t i = r->first_effect; i < t->out->count; i++) {
         struct effect *e = &t->out->items[i];
 
         if (e->kind == EFFECT_REPLY || e->kind == EFFECT_SEND || e->kind == EFFECT_EXEC ||
@@ -463,13 +463,13 @@ static void hold_effects(const struct recording *r, struct turn *t)
 
 void recording_finish(struct recording *r, struct audit *a, struct turn *t)
 {
-    if (!r->open)
+    if (!r->in_progress)
         return;
     enum fail_code code = read_response(r, t);
     /* Clients retry these, so they are rate limited. */
     bool retryable = code == FAIL_CODE_NOT_READY || code == FAIL_CODE_BUSY;
 
-    r->open = false;
+    r->in_progress = false;
     if (code) {
         r->entry.result = bytes_str("failed");
         r->entry.why = bytes_str(fail_code_name(code));

@@ -16,14 +16,14 @@
 
 struct audit;
 
-struct recording { /* zero-initialize before use */
-    bool open;     /* a change is in progress, and the fields below describe it */
+struct recording {    /* zero-initialize before use */
+    bool in_progress; /* a change is in progress, and the fields below describe it */
     struct audit_entry entry;
     struct bytes *objects;
     /* The number of objects, and how many leading ones come from required permissions. */
     uint32_t objects_n, needed_n;
     uint64_t route, correlation;
-    size_t effects_from;
+    size_t first_effect;
     struct arena mem;
 };
 

@@ -55,27 +55,27 @@ void needs_add(struct needs *n, enum access_right permission, struct access_obje
 
     append_need(n, permission, object);
     if (s && !bytes_equal(s->row.name, object.name))
-        append_need(n, permission, authority_one(OBJECT_KIND_SERVICE, s->row.name));
+        append_need(n, permission, authority_object(OBJECT_KIND_SERVICE, s->row.name));
 }
 
-void needs_owner(struct needs *n, enum object_kind kind, struct bytes name)
+void needs_add_owner(struct needs *n, enum object_kind kind, struct bytes name)
 {
     n->cause.is_owner = true;
-    needs_add(n, ACCESS_RIGHT_RUN, authority_one(kind, name));
+    needs_add(n, ACCESS_RIGHT_RUN, authority_object(kind, name));
     n->cause.is_owner = false;
 }
 
-void needs_this_host(struct needs *n, enum access_right permission, enum object_kind kind)
+void needs_add_this_host(struct needs *n, enum access_right permission, enum object_kind kind)
 {
     const struct context *c = &n->control->context;
 
-    needs_add(n, permission, authority_one(kind, node_name(&c->catalog, &c->self)));
+    needs_add(n, permission, authority_object(kind, node_name(&c->catalog, &c->self)));
 }
 
 /* ---- resolving user-supplied names ---- */
 
 /* Returns the text before the first slash, and sets *rest to the text after it. */
-static struct bytes first_part(struct bytes text, struct bytes *rest)
+static struct bytes split_at_slash(struct bytes text, struct bytes *rest)
 {
     const uint8_t *slash = text.len ? memchr(text.data, '/', text.len) : NULL;
     size_t len = slash ? (size_t)(slash - text.data) : text.len;
@@ -85,7 +85,7 @@ static struct bytes first_part(struct bytes text, struct bytes *rest)
 }
 
 /* Resolves SERVICE, SERVICE/SLOT or an instance id to a service name. */
-static struct bytes service_of(const struct needs *n, struct bytes what)
+static struct bytes resolve_service_name(const struct needs *n, struct bytes what)
 {
     const struct instance *i = find_instance(&n->control->context, what);
     struct failed_instance failed;
@@ -94,10 +94,10 @@ static struct bytes service_of(const struct needs *n, struct bytes what)
 
     if (!s && version_find_failed(n->turn->state, what, &failed))
         s = catalog_get(&n->control->context.catalog, &failed.service);
-    return s ? s->row.name : first_part(what, &slot);
+    return s ? s->row.name : split_at_slash(what, &slot);
 }
 
-static struct bytes node_of(const struct needs *n, struct bytes name_or_id)
+static struct bytes resolve_node_name(const struct needs *n, struct bytes name_or_id)
 {
     const struct member *m = members_find(n->control->context.catalog.members, name_or_id);
 
@@ -112,7 +112,7 @@ static void apply(struct needs *n, const void *request)
 {
     const struct apply *r = request;
 
-    needs_apply(n, r);
+    needs_add_apply(n, r);
     if (!r->specs_n) /* even a rejected apply is recorded */
         NEED_ALL(RUN, SERVICE);
 }
@@ -131,7 +131,7 @@ static void require_for_copy_set(struct needs *n, const struct volume *v)
 
     for (uint32_t k = 0; v && k < all->count; k++) {
         if (copy_set_has(v, &all->items[k]))
-            needs_volume(n, all->items[k].name, (struct bytes){0});
+            needs_add_volume(n, all->items[k].name, (struct bytes){0});
     }
 }
 
@@ -153,7 +153,7 @@ static void change(struct needs *n, const void *request)
     switch (r->kind) {
     case COMMAND_KIND_DRAIN:
     case COMMAND_KIND_UNDRAIN:
-        NEED(RUN, NODE, node_of(n, r->node));
+        NEED(RUN, NODE, resolve_node_name(n, r->node));
         return;
     case COMMAND_KIND_REBALANCE:
         NEED_ALL(RUN, CLUSTER);
@@ -171,14 +171,14 @@ static void change(struct needs *n, const void *request)
         if (r->cascade)
             NEED_ALL(RUN, SERVICE);
         if (r->kind == COMMAND_KIND_ROLLBACK)
-            needs_rollback(n, r->service, &r->version);
+            needs_add_rollback(n, r->service, &r->version);
         if (r->with_data)
             require_for_data_rollback(n, r->service);
         return;
     case COMMAND_KIND_RENAME:
         NEED(RUN, SERVICE, r->service);
         NEED(RUN, SERVICE, r->name);
-        if (bytes_starts(r->name, bytes_str(OWN_SERVICES)))
+        if (bytes_starts(r->name, bytes_str(SYSTEM_SERVICE_PREFIX)))
             NEED_ALL(RUN, ANY);
         return;
     default: /* stop_all, undo, collect and migrate, which may affect any row */
@@ -210,7 +210,7 @@ static void batch(struct needs *n, const void *request)
         else
             apply(n, &(struct apply){.specs = step->specs, .specs_n = step->specs_n});
         if (step->change && step->change->kind == COMMAND_KIND_ROLLBACK &&
-            !batch_service(&n->control->context.catalog, r, i))
+            !batch_step_service(&n->control->context.catalog, r, i))
             require_for_late_rollback(n, step->change->service);
     }
     if (!r->steps_n)
@@ -238,7 +238,7 @@ static void commands(struct needs *n, const void *request)
 static void logs(struct needs *n, const void *request)
 {
     const struct get_logs *r = request;
-    struct bytes service = service_of(n, r->instance);
+    struct bytes service = resolve_service_name(n, r->instance);
     bool is_listed = !bytes_equal(service, r->instance);
 
     if (ulid_is_zero(&r->node) || is_listed)
@@ -255,7 +255,7 @@ static void stored_logs(struct needs *n, const void *request)
 {
     struct bytes slot;
     struct ulid instance;
-    struct bytes service = log_list_service(
+    struct bytes service = log_list_parse_target(
         &n->control->context, ((const struct list_logs *)request)->of, &slot, &instance);
 
     if (service.len)
@@ -271,14 +271,14 @@ static void exec(struct needs *n, const void *request)
     if (r->daemon) /* a permission on a service that happens to be named kithd must not suffice */
         NEED_ALL(RUN, AGENT);
     else
-        NEED(RUN, SERVICE, service_of(n, r->instance));
+        NEED(RUN, SERVICE, resolve_service_name(n, r->instance));
     if (r->connect)
-        needs_forward(n, r->instance, r->connect);
+        needs_add_port_forward(n, r->instance, r->connect);
 }
 
 static void check_now(struct needs *n, const void *request)
 {
-    NEED(WRITE, SERVICE, service_of(n, ((const struct check_now *)request)->what));
+    NEED(WRITE, SERVICE, resolve_service_name(n, ((const struct check_now *)request)->what));
 }
 
 /* The full list is filtered instead. A request for one service gets an explicit refusal. */
@@ -293,19 +293,20 @@ static void services(struct needs *n, const void *request)
 
 static void why(struct needs *n, const void *request)
 {
-    NEED(SEE, SERVICE, service_of(n, ((const struct get_why *)request)->what));
+    NEED(SEE, SERVICE, resolve_service_name(n, ((const struct get_why *)request)->what));
 }
 
 /* The health score of a host or of the cluster reveals information about all services. */
 static void health(struct needs *n, const void *request)
 {
-    const struct catalog *all = &n->control->context.catalog;
+    const struct catalog *catalog = &n->control->context.catalog;
     struct bytes subject = ((const struct get_health *)request)->of;
 
-    if (!subject.len || (!catalog_find(all, subject) && members_find(all->members, subject)))
+    if (!subject.len ||
+        (!catalog_find(catalog, subject) && members_find(catalog->members, subject)))
         NEED_ALL(SEE, CLUSTER);
     else
-        NEED(SEE, SERVICE, service_of(n, subject));
+        NEED(SEE, SERVICE, resolve_service_name(n, subject));
 }
 
 static void history(struct needs *n, const void *request)
@@ -313,14 +314,16 @@ static void history(struct needs *n, const void *request)
     const struct get_history *r = request;
 
     for (uint32_t i = 0; i < r->series_n; i++) {
-        struct bytes rest, kind = first_part(r->series[i], &rest), name = first_part(rest, &rest);
+        struct bytes rest, kind = split_at_slash(r->series[i], &rest),
+                           name = split_at_slash(rest, &rest);
         bool bus = bus_series_matches(r->series[i]),
              is_exact = name.len && !memchr(name.data, '*', name.len);
         enum object_kind object_kind = bus ? OBJECT_KIND_STREAM : OBJECT_KIND_SERVICE;
 
         if (bus || bytes_equal_str(kind, "service") || bytes_equal_str(kind, "instance"))
             needs_add(n, ACCESS_RIGHT_SEE,
-                      is_exact ? authority_one(object_kind, name) : authority_all(object_kind));
+                      is_exact ? authority_object(object_kind, name)
+                               : authority_wildcard(object_kind));
         else
             NEED_ALL(SEE, CLUSTER);
         if (bytes_equal_str(kind, "*") &&
@@ -336,12 +339,12 @@ static void history(struct needs *n, const void *request)
 static void bus(struct needs *n, const void *request)
 {
     const struct get_bus *r = request;
-    const struct catalog *all = &n->control->context.catalog;
-    const struct service *s = catalog_find(all, r->service);
-    const struct service_spec *spec = s ? service_spec(all, s) : NULL;
+    const struct catalog *catalog = &n->control->context.catalog;
+    const struct service *s = catalog_find(catalog, r->service);
+    const struct service_spec *spec = s ? service_spec(catalog, s) : NULL;
 
     if (spec)
-        needs_bus_key(n, spec);
+        needs_add_bus_key(n, spec);
     else if (r->service.len || !n->who->token)
         NEED_ALL(RUN, ANY);
 }
@@ -359,9 +362,9 @@ static void change_volume(struct needs *n, const void *request)
     const struct change_volume *r = request;
 
     if (r->name.len)
-        needs_volume(n, r->name, r->stack);
+        needs_add_volume(n, r->name, r->stack);
     if (r->from.len) /* a clone exposes the source's data */
-        needs_volume(n, r->from, (struct bytes){0});
+        needs_add_volume(n, r->from, (struct bytes){0});
     if (r->stack.len || !r->name.len)
         NEED(RUN, STACK, r->stack);
 }
@@ -370,7 +373,7 @@ static void change_volume_snapshot(struct needs *n, const void *request)
 {
     const struct change_volume_snapshot *r = request;
 
-    needs_volume(n, r->volume, (struct bytes){0});
+    needs_add_volume(n, r->volume, (struct bytes){0});
     require_for_copy_set(n, volumes_find(&n->control->context.catalog.volumes, r->volume));
 }
 
@@ -404,11 +407,12 @@ static void require_for_backup_source(struct needs *n, enum access_right permiss
     const struct service *s = catalog_find(c, service);
     struct bytes origin = restore_drill_origin(s ? service_spec(c, s) : NULL);
 
-    needs_add(n, permission, authority_one(OBJECT_KIND_SERVICE, s ? s->row.name : service));
+    needs_add(n, permission, authority_object(OBJECT_KIND_SERVICE, s ? s->row.name : service));
     if (origin.len) /* a restore drill may use the backup target and password of its origin */
-        needs_add(n, permission, authority_one(OBJECT_KIND_SERVICE, arena_bytes(&n->mem, origin)));
+        needs_add(n, permission,
+                  authority_object(OBJECT_KIND_SERVICE, arena_bytes(&n->mem, origin)));
     if (from.len)
-        needs_add(n, permission, authority_one(OBJECT_KIND_SERVICE, from));
+        needs_add(n, permission, authority_object(OBJECT_KIND_SERVICE, from));
 }
 
 static void get_snapshots(struct needs *n, const void *request)
@@ -429,7 +433,7 @@ static void require_for_backup_volumes(struct needs *n, struct bytes service)
         return;
     VOLUME_MOUNTS_FOREACH (m, spec) {
         if (!m->read_only)
-            needs_volume(n, arena_bytes(&n->mem, m->volume), spec->stack.name);
+            needs_add_volume(n, arena_bytes(&n->mem, m->volume), spec->stack.name);
     }
 }
 
@@ -479,14 +483,14 @@ static void get_pushed(struct needs *n, const void *request)
 
     put_blob(n, &(struct put_blob){.stack = r->stack, .service = r->service});
     for (uint32_t i = 0; i < r->names_n; i++)
-        needs_pushed_image(n, r->names[i]);
+        needs_add_pushed_image(n, r->names[i]);
 }
 
 /* A cluster-wide tag determines the image for the services of every team. */
 static void require_for_image_change(struct needs *n, struct bytes reference)
 {
     if (image_reference_owner(reference).name.len) {
-        needs_pushed_image(n, reference);
+        needs_add_pushed_image(n, reference);
         return;
     }
     NEED_ALL(RUN, SERVICE);
@@ -524,7 +528,8 @@ static void alert_rules(struct needs *n, const void *request)
 {
     bool put = ((const struct get_alert_rules *)request)->put;
 
-    needs_add(n, put ? ACCESS_RIGHT_READ : ACCESS_RIGHT_SEE, authority_all(OBJECT_KIND_CLUSTER));
+    needs_add(n, put ? ACCESS_RIGHT_READ : ACCESS_RIGHT_SEE,
+              authority_wildcard(OBJECT_KIND_CLUSTER));
 }
 
 /* Conflicts expose the losing values. */
@@ -576,11 +581,11 @@ static enum needs_result read_request(struct needs *n, const struct request_perm
     if (p->scope == SCOPE_FUNCTION)
         p->find(n, request);
     else
-        needs_add(n, p->right, authority_one(p->object, wire_load_bytes(request + p->name_at)));
+        needs_add(n, p->right, authority_object(p->object, wire_load_bytes(request + p->name_at)));
     return NEEDS_FOUND;
 }
 
-enum needs_result needs_find(struct needs *n, const struct incoming *in, struct wire_error *err)
+enum needs_result needs_collect(struct needs *n, const struct incoming *in, struct wire_error *err)
 {
     const struct request_permission *p = permissions;
     const struct request_permission *end = p + sizeof(permissions) / sizeof(permissions[0]);
@@ -592,9 +597,9 @@ enum needs_result needs_find(struct needs *n, const struct incoming *in, struct 
         return NEEDS_UNDECLARED;
     }
     if (p->scope == SCOPE_ALL)
-        needs_add(n, p->right, authority_all(p->object));
+        needs_add(n, p->right, authority_wildcard(p->object));
     else if (p->scope == SCOPE_HOST)
-        needs_this_host(n, p->right, p->object);
+        needs_add_this_host(n, p->right, p->object);
     else if (p->scope != SCOPE_NONE)
         return read_request(n, p, in, err);
     return NEEDS_FOUND;

@@ -38,49 +38,51 @@ struct needs {
 enum needs_result { NEEDS_FOUND, NEEDS_UNDECLARED, NEEDS_UNREADABLE };
 
 /* Adds the permissions for the request `in` to `n`. Sets *err for NEEDS_UNREADABLE. */
-enum needs_result needs_find(struct needs *n, const struct incoming *in, struct wire_error *err);
+enum needs_result needs_collect(struct needs *n, const struct incoming *in, struct wire_error *err);
 
 /* -- shared with the needs_*.c files; each function adds required permissions to `n` -- */
 
 /* The name prefix of Kith's own services, which get credentials for the whole message bus. */
-#define OWN_SERVICES "kith-"
+#define SYSTEM_SERVICE_PREFIX "kith-"
 
 /* These expect a `struct needs *n` in scope. */
 #define NEED(right, kind, name)                                                                    \
-    needs_add(n, ACCESS_RIGHT_##right, authority_one(OBJECT_KIND_##kind, name))
-#define NEED_ALL(right, kind) needs_add(n, ACCESS_RIGHT_##right, authority_all(OBJECT_KIND_##kind))
+    needs_add(n, ACCESS_RIGHT_##right, authority_object(OBJECT_KIND_##kind, name))
+#define NEED_ALL(right, kind)                                                                      \
+    needs_add(n, ACCESS_RIGHT_##right, authority_wildcard(OBJECT_KIND_##kind))
 
 void needs_add(struct needs *n, enum access_right permission, struct access_object object);
 /* Requires `run` on the service or stack that owns an object named in the request. */
-void needs_owner(struct needs *n, enum object_kind kind, struct bytes name);
+void needs_add_owner(struct needs *n, enum object_kind kind, struct bytes name);
 /* Requires a permission on this host, as an object of kind node, agent or session. */
-void needs_this_host(struct needs *n, enum access_right permission, enum object_kind kind);
+void needs_add_this_host(struct needs *n, enum access_right permission, enum object_kind kind);
 
 /* needs_spec.c: the permissions for the fields of specifications, from `needs` in proto/service.toml. */
-void needs_apply(struct needs *n, const struct apply *request);
-void needs_rollback(struct needs *n, struct bytes service, const struct ulid *version);
+void needs_add_apply(struct needs *n, const struct apply *request);
+void needs_add_rollback(struct needs *n, struct bytes service, const struct ulid *version);
 /* For running an image. Requires nothing unless the image was pushed for a stack or a service. */
-void needs_pushed_image(struct needs *n, struct bytes reference);
-void needs_bus_key(struct needs *n, const struct service_spec *spec);
-void needs_volume(struct needs *n, struct bytes name, struct bytes own_stack);
+void needs_add_pushed_image(struct needs *n, struct bytes reference);
+void needs_add_bus_key(struct needs *n, const struct service_spec *spec);
+void needs_add_volume(struct needs *n, struct bytes name, struct bytes own_stack);
 /* For a name that starts with `stack` and the separator: requires `run` on each stack with a longer name that is
  * also a prefix of `name`. */
-void needs_longer_stacks(struct needs *n, struct bytes stack, struct bytes name, char separator);
+void needs_add_longer_stacks(struct needs *n, struct bytes stack, struct bytes name,
+                             char separator);
 
 /* needs_network.c: for joining a specification's networks, and for using the name of one network. */
-void needs_networks(struct needs *n, const struct service_spec *spec);
-void needs_network_name(struct needs *n, struct bytes stack, const struct network_use *use);
+void needs_add_networks(struct needs *n, const struct service_spec *spec);
+void needs_add_network_name(struct needs *n, struct bytes stack, const struct network_use *use);
 /* For all fixed and published ports of `spec`. `s` is its service, or NULL if the service is new. */
-void needs_ports(struct needs *n, const struct service *s, const struct service_spec *spec);
+void needs_add_ports(struct needs *n, const struct service *s, const struct service_spec *spec);
 /* For one ingress name of `spec`. */
-void needs_ingress(struct needs *n, const struct service *s, const struct service_spec *spec,
-                   struct bytes host);
+void needs_add_ingress(struct needs *n, const struct service *s, const struct service_spec *spec,
+                       struct bytes host);
 /* For an IP address or host name that the daemon connects to on behalf of a service. */
-void needs_address(struct needs *n, struct bytes host);
+void needs_add_address(struct needs *n, struct bytes host);
 /* For the address of a registration or its check. The ingress and kithd connect to it past the firewall. */
-void needs_endpoint_address(struct needs *n, struct bytes host);
-void needs_url(struct needs *n, struct bytes url);
-void needs_forward(struct needs *n, struct bytes instance, uint16_t port);
+void needs_add_endpoint_addr(struct needs *n, struct bytes host);
+void needs_add_url(struct needs *n, struct bytes url);
+void needs_add_port_forward(struct needs *n, struct bytes instance, uint16_t port);
 
 /* Named by `permission` in proto/. `request` is the decoded message. */
 void needs_register(struct needs *n, const void *request);

@@ -9,8 +9,8 @@
 /* ---- lockout protection: some token must keep the `grant` permission ---- */
 
 /* Returns whether a valid token in `tokens` has `grant`, given the role definitions in `roles`. */
-static bool some_token_grants(const struct rolebook *tokens, const struct rolebook *roles,
-                              kith_time wall_us)
+static bool has_granting_token(const struct rolebook *tokens, const struct rolebook *roles,
+                               kith_time wall_us)
 {
     for (const struct rolebook_entry *e = rolebook_first(tokens, TABLE_ID_TOKEN); e;
          e = rolebook_next(e)) {
@@ -29,17 +29,17 @@ struct role_change {
 static bool removes_last_grant(const struct access_call *a, const struct role_change *changes,
                                uint32_t n)
 {
-    const struct rolebook *now = &a->context->rolebook;
+    const struct rolebook *current = &a->context->rolebook;
     struct rolebook after = {0};
     struct row row = {0};
 
-    if (!some_token_grants(now, now, a->turn->wall_us))
+    if (!has_granting_token(current, current, a->turn->wall_us))
         return false;
     while (state_walk(a->turn->state, TABLE_ID_ROLE, &row))
         rolebook_apply_row(&after, TABLE_ID_ROLE, row.key, row.value);
     for (uint32_t i = 0; i < n; i++)
         rolebook_apply_row(&after, TABLE_ID_ROLE, changes[i].name, changes[i].value);
-    bool removes = !some_token_grants(now, &after, a->turn->wall_us);
+    bool removes = !has_granting_token(current, &after, a->turn->wall_us);
 
     rolebook_deinit(&after);
     return removes;
@@ -51,7 +51,7 @@ static bool refuse_standby_role(struct access_call *a, struct bytes role)
 {
     struct realm realm;
 
-    if (!realm_rows_standby_role(a->turn->state, role, &realm, &a->mem))
+    if (!realm_is_standby_role(a->turn->state, role, &realm, &a->mem))
         return false;
     turn_fail(a->turn, a->in, FAIL_CODE_REJECTED,
               "the role " BYTES_FMT " belongs to the realm " BYTES_FMT
@@ -75,7 +75,7 @@ static bool write_changes(struct access_call *a, const struct role_change *chang
         return false;
     }
     for (uint32_t i = 0; i < n; i++) {
-        if (access_write(a->turn, TABLE_ID_ROLE, changes[i].name, changes[i].value) == 0)
+        if (access_write_row(a->turn, TABLE_ID_ROLE, changes[i].name, changes[i].value) == 0)
             continue;
         turn_fail(a->turn, a->in, FAIL_CODE_NOT_READY, BYTES_FMT " cannot be written now",
                   BYTES_ARG(changes[i].name));
@@ -97,7 +97,7 @@ static const char *validate_role(struct access_call *a, const struct name_index 
         why = "it is defined twice";
     for (uint32_t i = 0; !why && i < role->rules_n; i++) {
         if (role->rules[i].on.kind == OBJECT_KIND_STACK &&
-            members_feature(a->context->catalog.members) < FEATURE_STACKS)
+            members_feature_level(a->context->catalog.members) < FEATURE_STACKS)
             why = "hosts with an earlier version of Kith do not support stacks: upgrade them first";
     }
     for (uint32_t i = 0; !why && i < role->includes_n; i++) {
@@ -151,9 +151,10 @@ void roles_put(struct access_call *a, const void *request)
     else if (!write_changes(a, changes, r->roles_n, r->force))
         return;
     else if (r->roles_n == 1)
-        access_done(a, &r->ack, "the role " BYTES_FMT " is in effect", BYTES_ARG(changes[0].name));
+        access_respond_done(a, &r->ack, "the role " BYTES_FMT " is in effect",
+                            BYTES_ARG(changes[0].name));
     else
-        access_done(a, &r->ack, "%u roles are in effect", (unsigned)r->roles_n);
+        access_respond_done(a, &r->ack, "%u roles are in effect", (unsigned)r->roles_n);
 }
 
 /* ---- remove and list ---- */
@@ -168,10 +169,10 @@ static void reply_not_found(struct access_call *a, struct bytes name)
  * app:NAME and host:NAME exist without a row, so tokens keep them. */
 static void remove_from_tokens(struct access_call *a, const struct drop_role *r)
 {
-    bool stays = rolebook_has_role(&(struct rolebook){0}, r->name);
-    uint32_t n = stays ? 0 : tokens_remove_role(a, r->name);
+    bool is_implied = rolebook_has_role(&(struct rolebook){0}, r->name);
+    uint32_t n = is_implied ? 0 : tokens_remove_role(a, r->name);
 
-    access_done(
+    access_respond_done(
         a, &r->ack, "the role " BYTES_FMT " is removed%s", BYTES_ARG(r->name),
         n ? arena_printf(&a->mem, ", and taken from %u token%s", (unsigned)n, n > 1 ? "s" : "")
           : "");
@@ -190,7 +191,7 @@ void roles_drop(struct access_call *a, const void *request)
         remove_from_tokens(a, r);
 }
 
-static uint32_t list_all(const struct rolebook *rolebook, struct role_row *ret, uint32_t capacity)
+static uint32_t list_roles(const struct rolebook *rolebook, struct role_row *ret, uint32_t capacity)
 {
     uint32_t n = 0;
 
@@ -222,11 +223,11 @@ void roles_get(struct access_call *a, const void *request)
     struct role_list response = {.roles = items, .roles_n = 1};
 
     if (r->name.len) {
-        rolebook_subject(rolebook, r->name, &r->name, 1, &who);
+        rolebook_make_subject(rolebook, r->name, &r->name, 1, &who);
         items[0] =
             who.roles[0].row ? *who.roles[0].row : authority_describe_role(&who.roles[0], &a->mem);
     } else {
-        response.roles_n = list_all(rolebook, items, capacity);
+        response.roles_n = list_roles(rolebook, items, capacity);
     }
     role_list_encode(&out, &response);
     reply_send(a->turn, a->in, WIRE_ROLE_LIST, &out);

@@ -4,10 +4,10 @@
 
 struct subscription {
     struct ulid client;
-    uint64_t number;
-    struct key32 hash;
+    uint64_t id;
+    struct key32 token_hash;
     struct buf request;
-    kith_time until_us;
+    kith_time expires_us;
 };
 
 void subscriptions_deinit(struct subscriptions *s)
@@ -20,10 +20,10 @@ void subscriptions_deinit(struct subscriptions *s)
 
 /* Returns NULL if the table is full. */
 static struct subscription *find_or_add(struct subscriptions *s, const struct ulid *client,
-                                        uint64_t number)
+                                        uint64_t id)
 {
     for (uint32_t i = 0; i < s->count; i++) {
-        if (s->items[i].number == number && ulid_equal(&s->items[i].client, client))
+        if (s->items[i].id == id && ulid_equal(&s->items[i].client, client))
             return &s->items[i];
     }
     if (s->count == SUBSCRIPTIONS_MAX)
@@ -32,7 +32,7 @@ static struct subscription *find_or_add(struct subscriptions *s, const struct ul
         s->capacity = s->capacity ? 2 * s->capacity : 4;
         s->items = mem_grow(s->items, s->capacity, sizeof(*s->items));
     }
-    s->items[s->count] = (struct subscription){.client = *client, .number = number};
+    s->items[s->count] = (struct subscription){.client = *client, .id = id};
     return &s->items[s->count++];
 }
 
@@ -49,8 +49,8 @@ bool subscriptions_track(struct subscriptions *s, const struct incoming *in,
     arena_deinit(&mem);
     if (!sub)
         return malformed; /* the handler refuses a malformed request */
-    sub->hash = *hash;
-    sub->until_us = now_us + SUBSCRIPTIONS_TTL;
+    sub->token_hash = *hash;
+    sub->expires_us = now_us + SUBSCRIPTIONS_TTL;
     buf_reset(&sub->request);
     buf_append(&sub->request, in->payload.data, in->payload.len);
     return true;
@@ -68,8 +68,9 @@ static bool is_allowed(const struct subscription *sub, struct rolebook *rolebook
     struct arena mem = {0};
 
     wire_decode_trusted(&request, &subscribe_struct, buf_bytes(&sub->request), &mem);
-    bool allowed = rolebook_token_subject(rolebook, &sub->hash, wall_us, &who) == BEARER_GOOD &&
-                   authority_may_subscribe(&who, request.patterns, request.patterns_n);
+    bool allowed =
+        rolebook_token_subject(rolebook, &sub->token_hash, wall_us, &who) == BEARER_GOOD &&
+        authority_may_subscribe(&who, request.patterns, request.patterns_n);
 
     arena_deinit(&mem);
     return allowed;
@@ -81,12 +82,12 @@ bool subscriptions_pop_revoked(struct subscriptions *s, struct rolebook *roleboo
     while (s->unchecked > 0) {
         struct subscription *sub = &s->items[--s->unchecked];
 
-        if (t->now_us < sub->until_us && is_allowed(sub, rolebook, t->wall_us))
+        if (t->now_us < sub->expires_us && is_allowed(sub, rolebook, t->wall_us))
             continue;
         s->envelope = (struct envelope){
             .sender = sub->client, .lane = WIRE_LANE_CLIENT, .kind = WIRE_UNSUBSCRIBE};
         buf_reset(&s->payload);
-        unsubscribe_encode(&s->payload, &(struct unsubscribe){.subscription = sub->number});
+        unsubscribe_encode(&s->payload, &(struct unsubscribe){.subscription = sub->id});
         buf_deinit(&sub->request);
         *sub = s->items[--s->count];
         *ret = (struct incoming){.who = {.kind = PRINCIPAL_KIND_LOCAL},

@@ -17,7 +17,7 @@ static int write_token(struct turn *t, struct bytes hash, const struct token_row
     token_row_encode(&value, token);
     int r = state_put(t->state, TABLE_ID_TOKEN, hash, buf_bytes(&value),
                       token->revoked_ms ? MAJOR_REVOKED : MAJOR_VALID,
-                      token->expires_ms ? token->expires_ms + TOKEN_KEPT_MS : 0);
+                      token->expires_ms ? token->expires_ms + TOKEN_RETENTION_MS : 0);
 
     buf_deinit(&value);
     return r;
@@ -64,13 +64,14 @@ static const char *validate_roles(struct access_call *a, const struct token_row 
                                 "there is no role " BYTES_FMT ": `kith role list` lists them",
                                 BYTES_ARG(token->roles[i]));
     }
-    if (!rolebook_subject(rolebook, token->name, token->roles, token->roles_n, &who))
+    if (!rolebook_make_subject(rolebook, token->name, token->roles, token->roles_n, &who))
         return "a token has at most 128 roles, counting included roles";
     return NULL;
 }
 
 /* Builds the row of a new token. Returns NULL on success, or an error message. */
-static const char *fill_new(struct access_call *a, const struct put_token *r, struct token_row *ret)
+static const char *build_new_token(struct access_call *a, const struct put_token *r,
+                                   struct token_row *ret)
 {
     struct bytes hash = bytes_of(r->hash.b, sizeof(r->hash.b));
     int64_t now_ms = a->turn->wall_us / KITH_MS;
@@ -88,7 +89,7 @@ static const char *fill_new(struct access_call *a, const struct put_token *r, st
         return "its accessor is not a UUID, or belongs to another token";
     if (ret->expires_ms && ret->expires_ms <= now_ms)
         return "it would have expired already";
-    if (state_held(a->turn->state, TABLE_ID_TOKEN, hash) ||
+    if (state_get_any(a->turn->state, TABLE_ID_TOKEN, hash) ||
         rolebook_find(&a->context->rolebook, TABLE_ID_APP_TOKEN, hash))
         return "a current or previous token has this secret";
     if (!reclaim_capacity(a))
@@ -96,8 +97,8 @@ static const char *fill_new(struct access_call *a, const struct put_token *r, st
     return NULL;
 }
 
-static const char *fill_changed(const struct access_call *a, const struct put_token *r,
-                                const struct rolebook_entry *existing, struct token_row *ret)
+static const char *build_changed_token(const struct access_call *a, const struct put_token *r,
+                                       const struct rolebook_entry *existing, struct token_row *ret)
 {
     enum bearer_problem problem =
         existing ? rolebook_token_state(&existing->token, a->turn->wall_us) : BEARER_UNKNOWN;
@@ -124,7 +125,8 @@ void tokens_put(struct access_call *a, const void *request)
     struct buf out = {0};
 
     if (!why)
-        why = r->change ? fill_changed(a, r, existing, &token) : fill_new(a, r, &token);
+        why =
+            r->change ? build_changed_token(a, r, existing, &token) : build_new_token(a, r, &token);
     if (!why && write_token(a->turn, hash, &token) != 0)
         why = "this change cannot be stored";
     if (why) {
@@ -184,8 +186,8 @@ bool token_can_grant(const struct token_row *token, const struct rolebook *roles
 
     if (rolebook_token_state(token, wall_us) != BEARER_GOOD)
         return false;
-    rolebook_subject(roles, token->name, token->roles, token->roles_n, &who);
-    return authority_allows(&who, ACCESS_RIGHT_GRANT, authority_all(OBJECT_KIND_ACCESS),
+    rolebook_make_subject(roles, token->name, token->roles, token->roles_n, &who);
+    return authority_allows(&who, ACCESS_RIGHT_GRANT, authority_wildcard(OBJECT_KIND_ACCESS),
                             /* why= */ NULL);
 }
 
@@ -195,28 +197,28 @@ void tokens_revoke(struct access_call *a, const void *request)
     const struct revoke_token *r = request;
     const struct rolebook *rolebook = &a->context->rolebook;
     const struct token_row *own = a->in->permissions->token;
-    struct bytes which = r->token.len || !own ? r->token : own->accessor;
+    struct bytes target = r->token.len || !own ? r->token : own->accessor;
     const struct rolebook_entry *by_accessor =
-        which.len ? rolebook_find_accessor(rolebook, which) : NULL;
+        target.len ? rolebook_find_accessor(rolebook, target) : NULL;
     uint32_t found = 0, n = 0;
-    bool granted = false, others_grant = false;
+    bool had_grant = false, others_grant = false;
 
-    for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_TOKEN); e && which.len;
+    for (const struct rolebook_entry *e = rolebook_first(rolebook, TABLE_ID_TOKEN); e && target.len;
          e = rolebook_next(e)) {
-        if (by_accessor ? e == by_accessor : bytes_equal(e->token.name, which)) {
+        if (by_accessor ? e == by_accessor : bytes_equal(e->token.name, target)) {
             found++;
-            granted = granted || token_can_grant(&e->token, rolebook, a->turn->wall_us);
+            had_grant = had_grant || token_can_grant(&e->token, rolebook, a->turn->wall_us);
             n += mark_revoked(a, e);
         } else {
             others_grant = others_grant || token_can_grant(&e->token, rolebook, a->turn->wall_us);
         }
     }
     const char *warning =
-        granted && !others_grant
+        had_grant && !others_grant
             ? "; warning: no token has the grant permission now, so create the next one with an operator's key or at a daemon's socket"
             : "";
 
-    if (!which.len)
+    if (!target.len)
         turn_fail(a->turn, a->in, FAIL_CODE_BAD_REQUEST, "the request has no token: specify one");
     else if (by_accessor && !found)
         turn_fail(
@@ -225,13 +227,13 @@ void tokens_revoke(struct access_call *a, const void *request)
     else if (!found)
         turn_fail(a->turn, a->in, FAIL_CODE_NOT_FOUND,
                   "no token has the name or accessor " BYTES_FMT ": `kith token list` lists them",
-                  BYTES_ARG(which));
+                  BYTES_ARG(target));
     else if (n > 1)
-        access_done(a, &r->ack, "%u tokens of " BYTES_FMT " are revoked%s", (unsigned)n,
-                    BYTES_ARG(which), warning);
+        access_respond_done(a, &r->ack, "%u tokens of " BYTES_FMT " are revoked%s", (unsigned)n,
+                            BYTES_ARG(target), warning);
     else
-        access_done(a, &r->ack, "the token " BYTES_FMT " %s%s", BYTES_ARG(which),
-                    n ? "is revoked" : "was revoked already", warning);
+        access_respond_done(a, &r->ack, "the token " BYTES_FMT " %s%s", BYTES_ARG(target),
+                            n ? "is revoked" : "was revoked already", warning);
 }
 
 /* ---- list ---- */

@@ -4,7 +4,8 @@
 
 #include <string.h>
 
-const struct silence_info *alert_silences(const struct turn *t, struct arena *mem, uint32_t *ret_n)
+const struct silence_info *alert_list_silences(const struct turn *t, struct arena *mem,
+                                               uint32_t *ret_n)
 {
     const struct bytes prefix = bytes_str(ALERT_PREFIX_SILENCE);
     struct silence_info *list = arena_array(mem, SILENCE_LIST_SILENCES_MAX_ITEMS, sizeof(*list));
@@ -45,9 +46,9 @@ static bool is_user_name(struct bytes by)
     return by.len && !bytes_equal_str(by, "local");
 }
 
-struct alert_info alert_list_info(const struct turn *t, const struct alert *alert,
-                                  const struct silence_info *silences, uint32_t silences_n,
-                                  struct arena *mem)
+struct alert_info alert_list_describe(const struct turn *t, const struct alert *alert,
+                                      const struct silence_info *silences, uint32_t silences_n,
+                                      struct arena *mem)
 {
     const struct alert_row *row = &alert->row;
     struct alert_ack_row ack;

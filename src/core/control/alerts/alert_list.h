@@ -4,12 +4,13 @@
 #include "core/control/alerts/alert_rows.h"
 
 /* Returns the active silences, in `mem`. */
-const struct silence_info *alert_silences(const struct turn *t, struct arena *mem, uint32_t *ret_n);
+const struct silence_info *alert_list_silences(const struct turn *t, struct arena *mem,
+                                               uint32_t *ret_n);
 
 /* Combines an alert with its acknowledgement and silences. The result borrows strings from `alert`. Its `over_ms` is
  * when the alert was resolved, and `silenced_ms` is when its last silence ends; 0 if not applicable. */
-struct alert_info alert_list_info(const struct turn *t, const struct alert *alert,
-                                  const struct silence_info *silences, uint32_t silences_n,
-                                  struct arena *mem);
+struct alert_info alert_list_describe(const struct turn *t, const struct alert *alert,
+                                      const struct silence_info *silences, uint32_t silences_n,
+                                      struct arena *mem);
 
 #endif

@@ -45,18 +45,18 @@ static struct alert_info summarize_overflow(const struct turn *t, uint32_t more,
 static void fill_list(struct alert_list *ret, const struct turn *t, bool all, struct arena *mem)
 {
     uint32_t n, silences_n;
-    const struct alert *rows = alert_rows(t->state, mem, &n);
-    const struct silence_info *silences = alert_silences(t, mem, &silences_n);
+    const struct alert *rows = alert_rows_load(t->state, mem, &n);
+    const struct silence_info *silences = alert_list_silences(t, mem, &silences_n);
     struct alert_info *infos = arena_array(mem, n + 1, sizeof(*infos));
 
     for (uint32_t i = 0; i < n && ret->alerts_n + 1 < ALERT_LIST_ALERTS_MAX_ITEMS; i++) {
         if (all || !rows[i].row.over_ms)
-            infos[ret->alerts_n++] = alert_list_info(t, &rows[i], silences, silences_n, mem);
+            infos[ret->alerts_n++] = alert_list_describe(t, &rows[i], silences, silences_n, mem);
     }
     if (ret->alerts_n)
         qsort(infos, ret->alerts_n, sizeof(*infos), compare_by_severity);
     ret->alerts = infos;
-    ret->more = alert_rows_overflow(t->state, mem);
+    ret->more = alert_rows_count_overflow(t->state, mem);
     if (ret->more)
         infos[ret->alerts_n++] = summarize_overflow(t, ret->more, mem);
 }
@@ -86,7 +86,7 @@ void alert_answer_silences(struct turn *t, const struct incoming *in)
     struct silence_list list = {0};
     struct buf out = {0};
 
-    list.silences = alert_silences(t, &mem, &list.silences_n);
+    list.silences = alert_list_silences(t, &mem, &list.silences_n);
     silence_list_encode(&out, &list);
     turn_reply(t, in, WIRE_SILENCE_LIST, buf_bytes(&out), /* wait= */ 0);
     buf_deinit(&out);
@@ -129,7 +129,7 @@ void alert_answer_rules(struct turn *t, const struct incoming *in)
         receivers[i] = set.receivers[i];
         receivers[i].webhook = redact_url(receivers[i].webhook);
         receivers[i].alertmanager = redact_url(receivers[i].alertmanager);
-        receivers[i].problem = receivers_problem(t, receivers[i].name, &set.mem);
+        receivers[i].problem = receivers_last_error(t, receivers[i].name, &set.mem);
     }
     alert_rule_list_encode(
         &out, &(struct alert_rule_list){.rules = set.rules,
@@ -164,7 +164,7 @@ static void reply_when_stored(struct turn *t, const struct incoming *in, int wri
     done_encode(&out, &(struct done){.text = wire_text_format(&mem, DONE_TEXT_MAX, format, args),
                                      .warning = warning});
     va_end(args);
-    turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+    turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
     arena_deinit(&mem);
 }
@@ -173,23 +173,23 @@ static void reply_when_stored(struct turn *t, const struct incoming *in, int wri
 static bool check_cluster_version(const struct context *c, struct turn *t,
                                   const struct incoming *in)
 {
-    if (members_feature(c->catalog.members) >= FEATURE_ALERTS)
+    if (members_feature_level(c->catalog.members) >= FEATURE_ALERTS)
         return true;
     turn_fail(t, in, FAIL_CODE_REJECTED, "some hosts run an earlier version: upgrade them first");
     return false;
 }
 
 /* Returns the alert whose id has this prefix, or NULL if there is none or more than one. */
-static const struct alert *find_by_id_prefix(const struct turn *t, struct bytes what,
+static const struct alert *find_by_id_prefix(const struct turn *t, struct bytes id_prefix,
                                              struct arena *mem)
 {
     uint32_t n;
-    const struct alert *rows = alert_rows(t->state, mem, &n), *found = NULL;
+    const struct alert *rows = alert_rows_load(t->state, mem, &n), *found = NULL;
     uint64_t prefix;
 
-    if (!alert_id_read(what, &prefix))
+    if (!alert_id_read(id_prefix, &prefix))
         return NULL;
-    unsigned shift = 64 - 4 * (unsigned)what.len;
+    unsigned shift = 64 - 4 * (unsigned)id_prefix.len;
 
     for (uint32_t i = 0; i < n; i++) {
         if (rows[i].id >> shift != prefix)
@@ -207,14 +207,14 @@ static struct bytes caller_name(const struct incoming *in, struct bytes claimed,
 {
     bool nameless = in->who.kind == PRINCIPAL_KIND_LOCAL;
 
-    return wire_text_make(mem, nameless ? claimed : in->who.name, ALERT_ACK_ROW_BY_MAX);
+    return wire_text_sanitize(mem, nameless ? claimed : in->who.name, ALERT_ACK_ROW_BY_MAX);
 }
 
 static void acknowledge_alert(struct turn *t, const struct incoming *in,
                               const struct mark_alert *request, struct arena *mem)
 {
-    struct bytes what = request->ack;
-    const struct alert *alert = find_by_id_prefix(t, what, mem);
+    struct bytes id_prefix = request->ack;
+    const struct alert *alert = find_by_id_prefix(t, id_prefix, mem);
     struct alert_ack_row row = {.by = caller_name(in, request->by, mem),
                                 .at_ms = t->wall_us / KITH_MS};
 
@@ -222,7 +222,7 @@ static void acknowledge_alert(struct turn *t, const struct incoming *in,
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   "no alert, or more than one, has an id that begins with " BYTES_FMT
                   ": `kith alerts` lists them",
-                  BYTES_ARG(what));
+                  BYTES_ARG(id_prefix));
         return;
     }
     if (row.at_ms < alert->row.since_ms) /* since_ms may come from another host's clock */
@@ -244,25 +244,25 @@ static struct bytes silence_key(struct bytes id, struct arena *mem)
 static void add_silence(const struct context *c, struct turn *t, const struct incoming *in,
                         const struct mark_alert *request, struct arena *mem)
 {
-    kith_time for_us = request->for_ms ? request->for_ms * KITH_MS : ALERT_SILENCE_TIME;
+    kith_time duration_us = request->for_ms ? request->for_ms * KITH_MS : ALERT_SILENCE_TIME;
     struct ulid id = turn_ulid(t);
     struct alert_silence_row row = {.what = request->silence,
-                                    .until_ms = (t->wall_us + for_us) / KITH_MS,
+                                    .until_ms = (t->wall_us + duration_us) / KITH_MS,
                                     .by = caller_name(in, request->by, mem),
                                     .why = request->why};
     struct buf duration = {0};
     uint32_t n;
 
-    (void)alert_silences(t, mem, &n);
+    (void)alert_list_silences(t, mem, &n);
     if (n >= ALERT_SILENCES_MAX) {
         turn_fail(t, in, FAIL_CODE_REJECTED, "the limit of %u silences is reached: remove some", n);
         return;
     }
-    duration_print(&duration, for_us);
+    duration_print(&duration, duration_us);
     reply_when_stored(t, in,
                       alert_row_put(t, silence_key(bytes_str(ulid_text(&id).s), mem),
-                                    &alert_silence_row_struct, &row, for_us),
-                      misnamed_silence(c, t->state, row.what, mem),
+                                    &alert_silence_row_struct, &row, duration_us),
+                      misnamed_check_silence(c, t->state, row.what, mem),
                       BYTES_FMT " is silenced for %s; `kith alerts unsilence %s` ends the silence",
                       BYTES_ARG(row.what), buf_cstr(&duration), ulid_text(&id).s);
     buf_deinit(&duration);
@@ -316,7 +316,7 @@ static const char *validate_rules(const struct context *c, const struct alert_ru
         if (url.len && !bytes_starts(url, bytes_str("http://")) &&
             !bytes_starts(url, bytes_str("https://")))
             return "a receiver's URL must begin with http:// or https://";
-        if (r->alertmanager.len && members_feature(c->catalog.members) < FEATURE_RECEIVERS)
+        if (r->alertmanager.len && members_feature_level(c->catalog.members) < FEATURE_RECEIVERS)
             return "some hosts run a version that cannot notify Alertmanager: upgrade them first";
         if (r->mail.len && (r->mail.data[0] == '-' || !memchr(r->mail.data, '@', r->mail.len)))
             return "a mail address must be NAME@HOST";
@@ -381,11 +381,12 @@ void alert_put_rules(struct context *c, struct turn *t, const struct incoming *i
     else if ((error = validate_rules(c, &request.rules, &mem)))
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", error);
     else if (check_cluster_version(c, t, in))
-        reply_when_stored(
-            t, in,
-            alert_row_put(t, bytes_str(ALERT_KEY_RULES), &alert_rules_struct, &request.rules,
-                          /* keep_us= */ 0),
-            misnamed_rules(c, &request.rules, &mem), "%u rules and %u receivers, on all hosts",
-            request.rules.rules_n, request.rules.receivers_n);
+        reply_when_stored(t, in,
+                          alert_row_put(t, bytes_str(ALERT_KEY_RULES), &alert_rules_struct,
+                                        &request.rules,
+                                        /* keep_us= */ 0),
+                          misnamed_check_rules(c, &request.rules, &mem),
+                          "%u rules and %u receivers, on all hosts", request.rules.rules_n,
+                          request.rules.receivers_n);
     arena_deinit(&mem);
 }

@@ -5,13 +5,13 @@
 
 #include <string.h>
 
-#define DIGITS 16u
+#define ID_HEX_DIGITS 16u
 
 bool alert_id_read(struct bytes text, uint64_t *ret)
 {
     uint64_t id = 0;
 
-    if (!text.len || text.len > DIGITS)
+    if (!text.len || text.len > ID_HEX_DIGITS)
         return false;
     for (size_t i = 0; i < text.len; i++) {
         int digit = ascii_hex_value(text.data[i]);
@@ -35,13 +35,13 @@ static bool decode_alert(const struct row *row, struct alert *ret, struct arena 
     struct wire_error err;
 
     ret->expires_ms = row->expires_ms;
-    return row->key.len == skip + DIGITS &&
-           alert_id_read(bytes_of(row->key.data + skip, DIGITS), &ret->id) &&
+    return row->key.len == skip + ID_HEX_DIGITS &&
+           alert_id_read(bytes_of(row->key.data + skip, ID_HEX_DIGITS), &ret->id) &&
            alert_row_decode(&ret->row, row->value, mem, &err) == 0;
 }
 
 /* Keys hold fixed-width hexadecimal ids, so key order is id order. */
-struct alert *alert_rows(const struct state *state, struct arena *mem, uint32_t *ret_n)
+struct alert *alert_rows_load(const struct state *state, struct arena *mem, uint32_t *ret_n)
 {
     const struct bytes prefix = bytes_str(ALERT_PREFIX);
     struct alert *list = NULL;
@@ -87,17 +87,17 @@ int alert_row_put(struct turn *t, struct bytes key, const struct wire_struct *ty
     return r;
 }
 
-uint32_t alert_rows_overflow(const struct state *state, struct arena *mem)
+uint32_t alert_rows_count_overflow(const struct state *state, struct arena *mem)
 {
     const struct bytes prefix = bytes_str(ALERT_PREFIX_OVERFLOW);
     struct alert_more_row more;
     struct wire_error err;
-    uint32_t all = 0;
+    uint32_t total = 0;
 
     for (const struct row *row = state_first(state, TABLE_ID_ALERT, prefix); row;
          row = state_next(state, row, prefix)) {
         if (alert_more_row_decode(&more, row->value, mem, &err) == 0)
-            all += more.count;
+            total += more.count;
     }
-    return all;
+    return total;
 }

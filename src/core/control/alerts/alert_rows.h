@@ -34,7 +34,7 @@ struct alert {
 };
 
 /* Returns all alerts, including resolved ones, sorted by id, in `mem`. */
-struct alert *alert_rows(const struct state *state, struct arena *mem, uint32_t *ret_n);
+struct alert *alert_rows_load(const struct state *state, struct arena *mem, uint32_t *ret_n);
 
 struct bytes alert_key(const char *prefix, uint64_t id, struct arena *mem);
 /* Parses 1 to 16 hexadecimal digits. Returns false on any other text. */
@@ -48,6 +48,6 @@ int alert_row_put(struct turn *t, struct bytes key, const struct wire_struct *ty
                   const void *value, kith_time keep_us);
 
 /* Returns the number of alerts over the limit, which have no rows. */
-uint32_t alert_rows_overflow(const struct state *state, struct arena *mem);
+uint32_t alert_rows_count_overflow(const struct state *state, struct arena *mem);
 
 #endif

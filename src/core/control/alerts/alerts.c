@@ -26,10 +26,10 @@ struct pass {
     struct context *c;
     struct turn *t;
     struct arena mem;
-    const struct finding *found;
-    uint32_t found_n;
+    const struct finding *findings;
+    uint32_t findings_n;
     struct alert *rows;
-    bool *mine; /* per row: this host evaluates it */
+    bool *evaluated_here; /* per row: this host evaluates it */
     uint32_t rows_n, active;
 };
 
@@ -42,9 +42,9 @@ static int compare_id_to_finding(const void *a, const void *b)
 
 static const struct finding *lookup_finding(const struct pass *pass, uint64_t id)
 {
-    return pass->found_n ? bsearch(&id, pass->found, pass->found_n, sizeof(*pass->found),
-                                   compare_id_to_finding)
-                         : NULL;
+    return pass->findings_n ? bsearch(&id, pass->findings, pass->findings_n,
+                                      sizeof(*pass->findings), compare_id_to_finding)
+                            : NULL;
 }
 
 static void write_row(const struct pass *pass, const struct alert *alert, kith_time keep_us)
@@ -65,9 +65,9 @@ static void drop_row(const struct pass *pass, const struct alert *alert)
     arena_deinit(&mem);
 }
 
-static bool is_mine(const struct pass *pass, const struct alert *alert)
+static bool is_evaluated_here(const struct pass *pass, const struct alert *alert)
 {
-    return pass->mine[alert - pass->rows];
+    return pass->evaluated_here[alert - pass->rows];
 }
 
 /* ---- existing alerts ---- */
@@ -86,10 +86,10 @@ static bool is_resolved(const struct pass *pass, const struct alert *alert)
         bytes_starts(series, bytes_str("service/")) || bytes_starts(series, bytes_str("volume/"));
 
     arena_deinit(&mem);
-    if (of_workload && alert->row.since_ms < pass->a->minority_ms)
+    if (of_workload && alert->row.since_ms < pass->a->minority_since_ms)
         return false;
     if ((of_member || (of_workload && !was_sent)) &&
-        pass->t->now_us - pass->a->steady_us >= EVALUATOR_GRACE)
+        pass->t->now_us - pass->a->running_since_us >= EVALUATOR_GRACE)
         return true;
     return evaluator_can_resolve(&pass->a->evaluator, alert->id, pass->t->now_us);
 }
@@ -111,15 +111,16 @@ static void update_active_alert(const struct pass *pass, struct alert *alert)
 static void update_rows(struct pass *pass)
 {
     int64_t now_ms = pass->t->wall_us / KITH_MS;
-    bool many = pass->rows_n > ALERTS_MANY;
+    bool many = pass->rows_n > ALERTS_HIGH_WATER;
 
     for (uint32_t i = 0; i < pass->rows_n; i++) {
         struct alert *alert = &pass->rows[i];
 
-        if (!alert->row.over_ms && is_mine(pass, alert))
+        if (!alert->row.over_ms && is_evaluated_here(pass, alert))
             update_active_alert(pass, alert);
         else if (many && alert->row.over_ms &&
-                 alert->row.over_ms + ALERTS_SHORT_TTL / KITH_MS < now_ms && is_mine(pass, alert))
+                 alert->row.over_ms + ALERTS_SHORT_TTL / KITH_MS < now_ms &&
+                 is_evaluated_here(pass, alert))
             drop_row(pass, alert);
         pass->active += !alert->row.over_ms;
     }
@@ -131,13 +132,13 @@ static void adopt_alerts(struct pass *pass)
     uint64_t *active = arena_array(&pass->mem, pass->rows_n, sizeof(*active));
     uint32_t n = 0;
 
-    pass->mine = arena_array(&pass->mem, pass->rows_n, sizeof(*pass->mine));
+    pass->evaluated_here = arena_array(&pass->mem, pass->rows_n, sizeof(*pass->evaluated_here));
     for (uint32_t i = 0; i < pass->rows_n; i++) {
         const struct alert_row *row = &pass->rows[i].row;
 
-        pass->mine[i] =
+        pass->evaluated_here[i] =
             facts_is_evaluated_here(&pass->a->facts, pass->c, pass->t, row->series, &row->node);
-        if (!row->over_ms && pass->mine[i])
+        if (!row->over_ms && pass->evaluated_here[i])
             active[n++] = pass->rows[i].id;
     }
     evaluator_adopt(&pass->a->evaluator, active, n, pass->t->now_us);
@@ -167,7 +168,7 @@ static void drop_excess(const struct pass *pass)
     }
     qsort(order, n, sizeof(*order), compare_by_severity);
     for (uint32_t i = ALERTS_MAX; i < n; i++) {
-        if (is_mine(pass, order[i]))
+        if (is_evaluated_here(pass, order[i]))
             drop_row(pass, order[i]);
     }
     arena_deinit(&mem);
@@ -175,7 +176,7 @@ static void drop_excess(const struct pass *pass)
 
 /* ---- new alerts ---- */
 
-static const struct alert *row_of(const struct pass *pass, uint64_t id)
+static const struct alert *find_alert(const struct pass *pass, uint64_t id)
 {
     uint32_t low = 0, high = pass->rows_n;
 
@@ -204,10 +205,10 @@ static void raise_alert(const struct pass *pass, const struct finding *f)
 
 /* Returns how many new alerts this host may write, so that the limit is barely exceeded if all hosts write
  * concurrently. */
-static uint32_t write_allowance(const struct pass *pass)
+static uint32_t new_alert_quota(const struct pass *pass)
 {
     const struct members *members = pass->c->catalog.members;
-    size_t hosts = members_alive(members) + members_dead(members);
+    size_t hosts = members_alive_count(members) + members_dead_count(members);
 
     if (pass->rows_n >= ALERTS_MAX || !hosts)
         return 0;
@@ -220,10 +221,10 @@ static uint32_t raise_alerts(const struct pass *pass, enum alert_severity severi
 {
     uint32_t overflow = 0;
 
-    for (uint32_t i = 0; i < pass->found_n; i++) {
-        const struct finding *f = &pass->found[i];
+    for (uint32_t i = 0; i < pass->findings_n; i++) {
+        const struct finding *f = &pass->findings[i];
         const struct alert *existing =
-            f->firing && f->rule->severity == severity ? row_of(pass, f->id) : NULL;
+            f->firing && f->rule->severity == severity ? find_alert(pass, f->id) : NULL;
 
         if (!f->firing || f->rule->severity != severity || (existing && !existing->row.over_ms))
             continue;
@@ -259,17 +260,17 @@ static void run_pass(struct alerts *a, struct context *c, struct turn *t)
     const struct metric_value *metrics = facts_collect(&a->facts, c, t, &pass.mem, &metrics_n);
 
     if (!facts_is_minority(&c->catalog))
-        a->minority_ms = 0;
-    else if (!a->minority_ms)
-        a->minority_ms = t->wall_us / KITH_MS;
-    pass.rows = alert_rows(t->state, &pass.mem, &pass.rows_n);
+        a->minority_since_ms = 0;
+    else if (!a->minority_since_ms)
+        a->minority_since_ms = t->wall_us / KITH_MS;
+    pass.rows = alert_rows_load(t->state, &pass.mem, &pass.rows_n);
     adopt_alerts(&pass);
-    pass.found = evaluator_step(&a->evaluator, a->rules.rules, a->rules.rules_n, metrics, metrics_n,
-                                &c->self, t->now_us, &pass.mem, &pass.found_n);
+    pass.findings = evaluator_step(&a->evaluator, a->rules.rules, a->rules.rules_n, metrics,
+                                   metrics_n, &c->self, t->now_us, &pass.mem, &pass.findings_n);
     update_rows(&pass);
     if (pass.active > ALERTS_MAX)
         drop_excess(&pass);
-    left = write_allowance(&pass);
+    left = new_alert_quota(&pass);
     uint32_t overflow = raise_alerts(&pass, ALERT_SEVERITY_CRITICAL, &left);
 
     overflow += raise_alerts(&pass, ALERT_SEVERITY_WARNING, &left);
@@ -280,14 +281,14 @@ static void run_pass(struct alerts *a, struct context *c, struct turn *t)
 
 void alerts_tick(struct alerts *a, struct context *c, struct turn *t)
 {
-    if (!a->next_us)
-        a->next_us = c->started_us + ALERTS_START_DELAY;
-    if (t->now_us < a->next_us)
+    if (!a->next_pass_us)
+        a->next_pass_us = c->started_us + ALERTS_START_DELAY;
+    if (t->now_us < a->next_pass_us)
         return;
-    if (!a->steady_us || t->now_us > a->next_us + ALERTS_STEP)
-        a->steady_us = t->now_us;
-    a->next_us = t->now_us + ALERTS_STEP;
-    if (c->leaving || c->halting || members_feature(c->catalog.members) < FEATURE_ALERTS)
+    if (!a->running_since_us || t->now_us > a->next_pass_us + ALERTS_INTERVAL)
+        a->running_since_us = t->now_us;
+    a->next_pass_us = t->now_us + ALERTS_INTERVAL;
+    if (c->leaving || c->halting || members_feature_level(c->catalog.members) < FEATURE_ALERTS)
         return;
     if (!a->rules_loaded)
         rules_load(&a->rules, t->state);
@@ -315,7 +316,7 @@ static void add_journal_event(struct turn *t, const struct row *row)
     arena_deinit(&mem);
 }
 
-void alerts_row(struct alerts *a, struct turn *t, const struct row *row)
+void alerts_on_row(struct alerts *a, struct turn *t, const struct row *row)
 {
     if (bytes_equal_str(row->key, ALERT_KEY_RULES))
         a->rules_loaded = false;

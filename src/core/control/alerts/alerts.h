@@ -1,12 +1,12 @@
 #ifndef KITH_CONTROL_ALERTS_H
 #define KITH_CONTROL_ALERTS_H
 /*
- * Alert evaluation. Every ALERTS_STEP, each host evaluates the rules (rules.h) against its own metrics and the cluster
- * state that it coordinates (facts.h), and writes new and resolved alerts as rows (alert_rows.h). receivers.h sends the
- * notifications.
+ * Alert evaluation. Every ALERTS_INTERVAL, each host evaluates the rules (rules.h) against its own metrics and the
+ * cluster state that it coordinates (facts.h), and writes new and resolved alerts as rows (alert_rows.h). receivers.h
+ * sends the notifications.
  *
- * A host without a majority does not resolve an alert about a service or volume that began before it lost the
- * majority, because the other side of a partition may still have the problem.
+ * A host without a majority does not resolve an alert about a service or volume that began before it lost the majority,
+ * because the other side of a partition may still have the problem.
  *
  * At most ALERTS_MAX are kept. When many fire together, each host writes its share of the free places, the most severe
  * first, and counts the rest. If the limit is exceeded after a partition heals, the writers withdraw the excess.
@@ -16,13 +16,13 @@
 #include "core/control/alerts/receivers.h"
 #include "core/control/alerts/rules.h"
 
-#define ALERTS_MAX  1000u
-#define ALERTS_STEP (5 * KITH_SEC)
+#define ALERTS_MAX      1000u
+#define ALERTS_INTERVAL (5 * KITH_SEC)
 #define ALERTS_START_DELAY                                                                         \
     (10 * KITH_SEC) /* delay after a start, until members and metrics are known */
 #define ALERTS_RESOLVED_TTL (24 * KITH_HOUR) /* how long a resolved alert is listed */
-#define ALERTS_SHORT_TTL    (5 * KITH_MIN)   /* the same, with more than ALERTS_MANY rows */
-#define ALERTS_MANY         (ALERTS_MAX * 3 / 4)
+#define ALERTS_SHORT_TTL    (5 * KITH_MIN)   /* the same, with more than ALERTS_HIGH_WATER rows */
+#define ALERTS_HIGH_WATER   (ALERTS_MAX * 3 / 4)
 
 struct alerts { /* zero-initialize before use */
     struct evaluator evaluator;
@@ -31,15 +31,16 @@ struct alerts { /* zero-initialize before use */
     bool rules_loaded;
     struct receivers receivers;
     uint32_t overflow; /* the last published count of alerts over the limit */
-    kith_time next_us;
-    kith_time steady_us; /* start of this host's uninterrupted evaluation */
-    int64_t minority_ms; /* wall-clock time when this host lost the majority; 0 while it has one */
+    kith_time next_pass_us;
+    kith_time running_since_us; /* start of this host's uninterrupted evaluation */
+    int64_t
+        minority_since_ms; /* wall-clock time when this host lost the majority; 0 while it has one */
 };
 
 void alerts_deinit(struct alerts *a);
 
 /* Call when a row of table alert has changed. */
-void alerts_row(struct alerts *a, struct turn *t, const struct row *row);
+void alerts_on_row(struct alerts *a, struct turn *t, const struct row *row);
 /* Call about once a second. Evaluates the rules when a pass is due, and sets no deadline of its own. */
 void alerts_tick(struct alerts *a, struct context *c, struct turn *t);
 

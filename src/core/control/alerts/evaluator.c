@@ -19,7 +19,7 @@ bool evaluator_is_per_host(struct bytes series)
            bytes_starts(series, bytes_str("instance/"));
 }
 
-uint64_t evaluator_id(struct bytes rule, struct bytes series, const struct ulid *node)
+uint64_t evaluator_alert_id(struct bytes rule, struct bytes series, const struct ulid *node)
 {
     uint64_t both[2] = {hash64_pair(rule, series),
                         evaluator_is_per_host(series) ? hash64(ulid_bytes(node)) : 0};
@@ -27,9 +27,9 @@ uint64_t evaluator_id(struct bytes rule, struct bytes series, const struct ulid 
     return hash64(bytes_of(both, sizeof(both)));
 }
 
-static int compare_since_ids(const void *a, const void *b)
+static int compare_timer_ids(const void *a, const void *b)
 {
-    const struct evaluator_since *x = a, *y = b;
+    const struct evaluator_timer *x = a, *y = b;
 
     return x->id < y->id ? -1 : x->id > y->id;
 }
@@ -41,30 +41,30 @@ static int compare_finding_ids(const void *a, const void *b)
     return x->id < y->id ? -1 : x->id > y->id;
 }
 
-static const struct evaluator_since *find_in(const struct evaluator_since *items, uint32_t n,
-                                             uint64_t id)
+static const struct evaluator_timer *find_timer(const struct evaluator_timer *items, uint32_t n,
+                                                uint64_t id)
 {
-    struct evaluator_since wanted = {.id = id};
+    struct evaluator_timer wanted = {.id = id};
 
-    return n ? bsearch(&wanted, items, n, sizeof(wanted), compare_since_ids) : NULL;
+    return n ? bsearch(&wanted, items, n, sizeof(wanted), compare_timer_ids) : NULL;
 }
 
-static const struct evaluator_since *find_since(const struct evaluator *e, uint64_t id)
+static const struct evaluator_timer *find_true_condition(const struct evaluator *e, uint64_t id)
 {
-    return find_in(e->items, e->count, id);
+    return find_timer(e->items, e->count, id);
 }
 
 void evaluator_adopt(struct evaluator *e, const uint64_t *active, uint32_t n, kith_time now_us)
 {
-    struct evaluator_since *adopted = n ? mem_alloc(n * sizeof(*adopted)) : NULL;
+    struct evaluator_timer *adopted = n ? mem_alloc(n * sizeof(*adopted)) : NULL;
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < n; i++) {
-        const struct evaluator_since *before = find_in(e->adopted, e->adopted_n, active[i]);
+        const struct evaluator_timer *before = find_timer(e->adopted, e->adopted_n, active[i]);
 
-        if (!find_since(e, active[i]))
+        if (!find_true_condition(e, active[i]))
             adopted[count++] =
-                (struct evaluator_since){active[i], before ? before->since_us : now_us};
+                (struct evaluator_timer){active[i], before ? before->since_us : now_us};
     }
     mem_free(e->adopted);
     e->adopted = adopted;
@@ -73,7 +73,7 @@ void evaluator_adopt(struct evaluator *e, const uint64_t *active, uint32_t n, ki
 
 bool evaluator_can_resolve(const struct evaluator *e, uint64_t id, kith_time now_us)
 {
-    const struct evaluator_since *adopted = find_in(e->adopted, e->adopted_n, id);
+    const struct evaluator_timer *adopted = find_timer(e->adopted, e->adopted_n, id);
 
     return !adopted || now_us - adopted->since_us >= EVALUATOR_GRACE;
 }
@@ -83,7 +83,7 @@ static bool is_condition_true(const struct evaluator *e, const struct alert_rule
                               const struct metric_value *metric, uint64_t id)
 {
     if (metric->value == METRIC_UNKNOWN)
-        return find_since(e, id) || find_in(e->adopted, e->adopted_n, id);
+        return find_true_condition(e, id) || find_timer(e->adopted, e->adopted_n, id);
     return rule->below ? metric->value < rule->value : metric->value > rule->value;
 }
 
@@ -104,13 +104,13 @@ static void add_finding(struct findings *f, const struct finding *finding)
 /* Replaces the tracked conditions with `found`, keeping their start times, and sets `firing`. */
 static void track_durations(struct evaluator *e, struct findings *found, kith_time now_us)
 {
-    struct evaluator_since *items = found->count ? mem_alloc(found->count * sizeof(*items)) : NULL;
+    struct evaluator_timer *items = found->count ? mem_alloc(found->count * sizeof(*items)) : NULL;
 
     for (uint32_t i = 0; i < found->count; i++) {
         struct finding *f = &found->items[i];
-        const struct evaluator_since *before = find_since(e, f->id);
+        const struct evaluator_timer *before = find_true_condition(e, f->id);
 
-        items[i] = (struct evaluator_since){f->id, before ? before->since_us : now_us};
+        items[i] = (struct evaluator_timer){f->id, before ? before->since_us : now_us};
         f->firing = now_us - items[i].since_us >= f->rule->for_ms * KITH_MS;
     }
     mem_free(e->items);
@@ -141,7 +141,7 @@ const struct finding *evaluator_step(struct evaluator *e, const struct alert_rul
         for (uint32_t i = 0; i < metrics_n && !rules[r].off; i++) {
             if (!metric_matches(rules[r].series, metrics[i].series))
                 continue;
-            uint64_t id = evaluator_id(rules[r].name, metrics[i].series, node);
+            uint64_t id = evaluator_alert_id(rules[r].name, metrics[i].series, node);
 
             if (is_condition_true(e, &rules[r], &metrics[i], id))
                 add_finding(&found,

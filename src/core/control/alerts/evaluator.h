@@ -16,7 +16,7 @@
 #include "lib/base/time.h"
 #include "lib/base/ulid.h"
 
-struct evaluator_since { /* the time since which an alert has been in its current state */
+struct evaluator_timer { /* the time since which an alert has been in its current state */
     uint64_t id;
     kith_time since_us;
 };
@@ -24,10 +24,10 @@ struct evaluator_since { /* the time since which an alert has been in its curren
 #define EVALUATOR_GRACE (30 * KITH_SEC)
 
 struct evaluator {                 /* zero-initialize before use */
-    struct evaluator_since *items; /* the conditions that are true, sorted by id */
+    struct evaluator_timer *items; /* the conditions that are true, sorted by id */
     uint32_t count;
     /* Adopted alerts whose condition this host has not yet seen true, sorted by id. */
-    struct evaluator_since *adopted;
+    struct evaluator_timer *adopted;
     uint32_t adopted_n;
 };
 
@@ -57,6 +57,6 @@ const struct finding *evaluator_step(struct evaluator *e, const struct alert_rul
 bool evaluator_is_per_host(struct bytes series);
 
 /* Returns an alert's id. All hosts compute the same id, so both sides of a partition raise the same alert. */
-uint64_t evaluator_id(struct bytes rule, struct bytes series, const struct ulid *node);
+uint64_t evaluator_alert_id(struct bytes rule, struct bytes series, const struct ulid *node);
 
 #endif

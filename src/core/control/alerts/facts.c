@@ -37,7 +37,7 @@
 #define SERIES_INGRESS     "kith/ingress_certificate_bad"
 
 /* The zero id. Its coordinator evaluates the cluster-wide series. */
-static const struct ulid cluster;
+static const struct ulid cluster_scope;
 
 void facts_deinit(struct facts *f)
 {
@@ -61,17 +61,18 @@ void facts_add(struct facts *f, const struct metric_value *metrics, uint32_t n)
     }
 }
 
-void facts_begin(struct facts *f, const struct metric_value *metrics, uint32_t n, kith_time now_us)
+void facts_replace(struct facts *f, const struct metric_value *metrics, uint32_t n,
+                   kith_time now_us)
 {
     arena_reset(&f->mem);
     f->measured_n = 0;
-    f->at_us = now_us;
+    f->measured_us = now_us;
     facts_add(f, metrics, n);
 }
 
 static bool is_fresh(const struct facts *f, const struct turn *t)
 {
-    return f->at_us && t->now_us - f->at_us < FACTS_MAX_AGE;
+    return f->measured_us && t->now_us - f->measured_us < FACTS_MAX_AGE;
 }
 
 struct metric_batch {
@@ -91,10 +92,10 @@ static void add_metric(struct metric_batch *out, const char *series, uint64_t va
 /* Counts the wanted slots that have no host. */
 static uint32_t count_unplaced(const struct catalog *c, const struct service *s)
 {
-    uint32_t placed = 0, wanted = service_wanted(c, s);
+    uint32_t placed = 0, wanted = service_wanted_count(c, s);
     struct placement *p;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     placed += !ulid_is_zero(&p->row.node) && service_wants_slot(c, s, &p->slot);
     return placed < wanted ? wanted - placed : 0;
 }
@@ -102,16 +103,16 @@ static uint32_t count_unplaced(const struct catalog *c, const struct service *s)
 static void collect_service(struct metric_batch *out, const struct catalog *c,
                             const struct service *s)
 {
-    uint32_t healthy = service_healthy(c, s), wanted = service_wanted(c, s);
+    uint32_t healthy = service_count_healthy(c, s), wanted = service_wanted_count(c, s);
     struct bytes name = s->row.name;
 
     add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/missing", BYTES_ARG(name)),
-               (uint64_t)ONE * service_health_missing(c, s), FIGURE_UNIT_COUNT);
+               (uint64_t)ONE * service_count_missing(c, s), FIGURE_UNIT_COUNT);
     add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/healthy", BYTES_ARG(name)),
                (uint64_t)ONE * healthy, FIGURE_UNIT_COUNT);
     add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/wanted", BYTES_ARG(name)),
                (uint64_t)ONE * wanted, FIGURE_UNIT_COUNT);
-    if (s->scaled)
+    if (s->autoscaled)
         add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/unplaced", BYTES_ARG(name)),
                    (uint64_t)ONE * count_unplaced(c, s), FIGURE_UNIT_COUNT);
 }
@@ -143,7 +144,7 @@ static void collect_certificates(struct metric_batch *out, const struct catalog 
 {
     struct certificate_age age;
 
-    if (!certificate_age_of(&age, c, t->state, s, t->wall_us / KITH_MS))
+    if (!certificate_find_worst_age(&age, c, t->state, s, t->wall_us / KITH_MS))
         return;
     add_metric(out,
                arena_printf(out->mem, "service/" BYTES_FMT "/https_left", BYTES_ARG(s->row.name)),
@@ -157,7 +158,7 @@ static void collect_certificates(struct metric_batch *out, const struct catalog 
 static void collect_backups(struct metric_batch *out, const struct catalog *c, const struct turn *t,
                             const struct service *s)
 {
-    struct backup_risk risk = data_risks_backup(c, t, s);
+    struct backup_risk risk = data_risks_assess_backup(c, t, s);
     const char *prefix =
         arena_printf(out->mem, "service/" BYTES_FMT "/backup", BYTES_ARG(s->row.name));
 
@@ -175,9 +176,9 @@ static void collect_services(struct metric_batch *out, const struct catalog *c,
 
     SERVICES_FOREACH(s, c)
     {
-        if (s->backed_up && service_exists(c, s) && place_coordinates(c, &s->id))
+        if (s->backed_up && service_exists(c, s) && coordinator_is_self(c, &s->id))
             collect_backups(out, c, t, s);
-        if (!service_active(c, s) || !place_coordinates(c, &s->id))
+        if (!service_is_active(c, s) || !coordinator_is_self(c, &s->id))
             continue;
         if (s->job) {
             collect_job(out, c, s);
@@ -193,9 +194,9 @@ static void collect_volumes(struct metric_batch *out, const struct catalog *c, c
 {
     const struct volume_risk *risks;
 
-    if (!place_coordinates(c, &cluster))
+    if (!coordinator_is_self(c, &cluster_scope))
         return;
-    for (uint32_t k = 0, n = data_risks_volumes(&risks, c, t, out->mem); k < n; k++) {
+    for (uint32_t k = 0, n = data_risks_list_volumes(&risks, c, t, out->mem); k < n; k++) {
         const struct volume_risk *risk = &risks[k];
         char *name = arena_str(out->mem, risk->volume->name), *slash = strchr(name, '/');
 
@@ -218,14 +219,14 @@ static void collect_volumes(struct metric_batch *out, const struct catalog *c, c
 /* Includes stopped services, whose data is just as exposed. */
 static void collect_shared_users(struct metric_batch *out, const struct context *c)
 {
-    struct teams teams = shared_user_teams(&c->catalog, &c->rolebook, out->mem);
+    struct teams teams = shared_user_find_teams(&c->catalog, &c->rolebook, out->mem);
     const struct service *s;
 
     if (!teams.roles_n)
         return;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (service_exists(&c->catalog, s) && place_coordinates(&c->catalog, &s->id) &&
+        if (service_exists(&c->catalog, s) && coordinator_is_self(&c->catalog, &s->id) &&
             shared_user_is_exposed(&teams, &c->catalog, s))
             add_metric(
                 out,
@@ -239,7 +240,7 @@ static void collect_bus_growth(struct metric_batch *out, const struct catalog *c
 {
     const struct service *s = catalog_find(c, bytes_str(BUS_SERVICE));
 
-    if (s && place_coordinates(c, &s->id) &&
+    if (s && coordinator_is_self(c, &s->id) &&
         state_get(state, TABLE_ID_KEY, bytes_str(BUS_GROWING_KEY)))
         add_metric(out, "service/" BUS_SERVICE "/growing", ONE, FIGURE_UNIT_COUNT);
 }
@@ -249,7 +250,7 @@ static void collect_failed_repairs(struct metric_batch *out, const struct catalo
                                    const struct state *state)
 {
     uint32_t n;
-    const struct heal *rows = heal_rows(state, out->mem, &n);
+    const struct heal *rows = heal_rows_load(state, out->mem, &n);
 
     for (uint32_t i = 0; i < n && i < FAILED_REPAIRS_MAX; i++) {
         const struct heal_row *row = &rows[i].row;
@@ -257,7 +258,7 @@ static void collect_failed_repairs(struct metric_batch *out, const struct catalo
         const struct service *s = host ? NULL : catalog_get(c, &row->service);
 
         if (row->state != HEAL_STATE_FAILED || row->over_ms || (!host && !s) ||
-            !place_coordinates(c, host ? &cluster : &s->id))
+            !coordinator_is_self(c, host ? &cluster_scope : &s->id))
             continue;
         add_metric(out,
                    arena_printf(out->mem, "%s/" BYTES_FMT "/unmended", host ? "member" : "service",
@@ -268,7 +269,7 @@ static void collect_failed_repairs(struct metric_batch *out, const struct catalo
 
 static void collect_members(struct metric_batch *out, const struct catalog *c)
 {
-    if (!place_coordinates(c, &cluster))
+    if (!coordinator_is_self(c, &cluster_scope))
         return;
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
         if (m->state == MEMBER_STATE_DEAD && !m->restarting && !m->forgotten && m->row)
@@ -283,7 +284,7 @@ static void collect_audit_breaks(struct metric_batch *out, const struct context 
 {
     const struct breaks *all = &c->audit->breaks;
 
-    for (uint32_t i = 0; i < all->count && place_coordinates(&c->catalog, &cluster); i++) {
+    for (uint32_t i = 0; i < all->count && coordinator_is_self(&c->catalog, &cluster_scope); i++) {
         const struct member *m = members_get(c->catalog.members, &all->items[i].node);
 
         if (m && m->row && breaks_is_recent(&all->items[i], t->wall_us))
@@ -300,7 +301,7 @@ static void collect_realms(struct metric_batch *out, const struct context *c, co
     struct row row = {0};
     struct realm realm;
 
-    if (!place_coordinates(&c->catalog, &cluster))
+    if (!coordinator_is_self(&c->catalog, &cluster_scope))
         return;
     for (uint32_t n = 0; n < REALMS_MAX && realm_rows_next(t->state, &row, &realm, out->mem); n++) {
         kith_time since_us = t->wall_us - realm.row.since_ms * KITH_MS;
@@ -315,12 +316,12 @@ static void collect_receivers(struct metric_batch *out, const struct catalog *c,
 {
     struct rule_set set = {0};
 
-    if (!place_coordinates(c, &cluster) ||
+    if (!coordinator_is_self(c, &cluster_scope) ||
         !state_first(t->state, TABLE_ID_ALERT, bytes_str(ALERT_PREFIX_SENDER)))
         return;
     rules_load(&set, t->state);
     for (uint32_t i = 0; i < set.receivers_n; i++) {
-        struct bytes name = set.receivers[i].name, why = receivers_problem(t, name, out->mem);
+        struct bytes name = set.receivers[i].name, why = receivers_last_error(t, name, out->mem);
 
         add_metric(out, arena_printf(out->mem, "receiver/" BYTES_FMT "/failing", BYTES_ARG(name)),
                    why.len ? ONE : 0, FIGURE_UNIT_COUNT);
@@ -337,7 +338,7 @@ bool facts_is_minority(const struct catalog *c)
 /* True on only one host of each minority side of a partition. */
 static bool lacks_majority(const struct catalog *c)
 {
-    return place_coordinates(c, &cluster) && facts_is_minority(c);
+    return coordinator_is_self(c, &cluster_scope) && facts_is_minority(c);
 }
 
 static bool is_bus_reporter(const struct context *c)
@@ -353,11 +354,11 @@ const struct metric_value *facts_collect(const struct facts *f, const struct con
     uint32_t measured = is_fresh(f, t) ? f->measured_n : 0;
     size_t capacity =
         measured + PER_DAEMON + PER_BUS + FAILED_REPAIRS_MAX + REALMS_MAX + RECEIVERS_MAX +
-        c->audit->breaks.count + PER_SERVICE * (size_t)c->catalog.known +
-        PER_VOLUME * (size_t)c->catalog.volumes.count + members_dead(c->catalog.members);
+        c->audit->breaks.count + PER_SERVICE * (size_t)c->catalog.known_n +
+        PER_VOLUME * (size_t)c->catalog.volumes.count + members_dead_count(c->catalog.members);
     struct metric_batch out = {.metrics = arena_array(mem, capacity, sizeof(*out.metrics)),
                                .mem = mem};
-    kith_time off_us = state_clock_skew(t->state);
+    kith_time skew_us = state_clock_skew(t->state);
     bool for_bus = is_bus_reporter(c);
 
     for (uint32_t i = 0; i < measured; i++) {
@@ -365,7 +366,7 @@ const struct metric_value *facts_collect(const struct facts *f, const struct con
             out.metrics[out.count++] = f->measured[i];
     }
     add_metric(&out, SERIES_UNSTORED, ONE * state_store_backlog(t->state), FIGURE_UNIT_COUNT);
-    add_metric(&out, SERIES_CLOCK, (uint64_t)(off_us < 0 ? -off_us : off_us), FIGURE_UNIT_MS);
+    add_metric(&out, SERIES_CLOCK, (uint64_t)(skew_us < 0 ? -skew_us : skew_us), FIGURE_UNIT_MS);
     add_metric(&out, SERIES_MESH, f->mesh_down ? ONE : 0, FIGURE_UNIT_COUNT);
     add_metric(&out, SERIES_NETWORK, f->network_down ? ONE : 0, FIGURE_UNIT_COUNT);
     add_metric(&out, SERIES_TAKEN, (uint64_t)ONE * f->ports_taken, FIGURE_UNIT_COUNT);
@@ -415,11 +416,11 @@ bool facts_is_evaluated_here(const struct facts *f, const struct context *c, con
         return is_bus_reporter(c) && is_fresh(f, t);
     if (!evaluator_is_per_host(series)) {
         s = service_of(&c->catalog, series);
-        return place_coordinates(&c->catalog, s ? &s->id : &cluster);
+        return coordinator_is_self(&c->catalog, s ? &s->id : &cluster_scope);
     }
     if (!ulid_equal(node, &c->self))
         return is_permanently_gone(c->catalog.members, node) &&
-               place_coordinates(&c->catalog, &cluster);
+               coordinator_is_self(&c->catalog, &cluster_scope);
     return is_fresh(f, t) || bytes_equal_str(series, SERIES_UNSTORED) ||
            bytes_equal_str(series, SERIES_CLOCK) || bytes_equal_str(series, SERIES_MESH) ||
            bytes_equal_str(series, SERIES_INGRESS) || bytes_equal_str(series, SERIES_AUDIT) ||

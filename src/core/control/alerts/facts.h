@@ -14,16 +14,17 @@ struct facts { /* zero-initialize before use */
     struct arena mem;
     struct metric_value *measured;
     uint32_t measured_n, capacity;
-    kith_time at_us;      /* time of the measurement; 0 if there was none */
-    bool mesh_down;       /* this host has services in the mesh, but the mesh does not work */
-    bool network_down;    /* private networks do not work on this host */
-    uint32_t ports_taken; /* number of published ports that other programs occupy on this host */
-    bool ingress_bad;     /* the ingress certificates cannot be used */
+    kith_time measured_us; /* time of the measurement; 0 if there was none */
+    bool mesh_down;        /* this host has services in the mesh, but the mesh does not work */
+    bool network_down;     /* private networks do not work on this host */
+    uint32_t ports_taken;  /* number of published ports that other programs occupy on this host */
+    bool ingress_bad;      /* the ingress certificates cannot be used */
 };
 
 void facts_deinit(struct facts *f);
-/* facts_begin() replaces the previous measurement, and facts_add() extends it. Both copy the metrics. */
-void facts_begin(struct facts *f, const struct metric_value *metrics, uint32_t n, kith_time now_us);
+/* facts_replace() replaces the previous measurement, and facts_add() extends it. Both copy the metrics. */
+void facts_replace(struct facts *f, const struct metric_value *metrics, uint32_t n,
+                   kith_time now_us);
 void facts_add(struct facts *f, const struct metric_value *metrics, uint32_t n);
 
 /* Returns all metrics that this host currently evaluates, in `mem`. */

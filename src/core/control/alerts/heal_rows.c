@@ -6,19 +6,19 @@
 
 #include <string.h>
 
-#define DIGITS 16u
+#define ID_HEX_DIGITS 16u
 
 static bool decode_heal(const struct row *row, struct heal *ret, struct arena *mem)
 {
     const size_t skip = strlen(HEAL_PREFIX);
     struct wire_error err;
 
-    return row->key.len == skip + DIGITS &&
-           alert_id_read(bytes_of(row->key.data + skip, DIGITS), &ret->id) &&
+    return row->key.len == skip + ID_HEX_DIGITS &&
+           alert_id_read(bytes_of(row->key.data + skip, ID_HEX_DIGITS), &ret->id) &&
            heal_row_decode(&ret->row, arena_bytes(mem, row->value), mem, &err) == 0;
 }
 
-struct heal *heal_rows(const struct state *state, struct arena *mem, uint32_t *ret_n)
+struct heal *heal_rows_load(const struct state *state, struct arena *mem, uint32_t *ret_n)
 {
     const struct bytes prefix = bytes_str(HEAL_PREFIX);
     uint32_t n = 0, capacity = 0;

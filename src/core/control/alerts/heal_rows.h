@@ -21,11 +21,11 @@
 
 struct heal {
     uint64_t id;
-    struct heal_row row; /* points into the arena given to heal_rows() */
+    struct heal_row row; /* points into the arena given to heal_rows_load() */
 };
 
 /* Returns all remediation rows, sorted by id, in `mem`. */
-struct heal *heal_rows(const struct state *state, struct arena *mem, uint32_t *ret_n);
+struct heal *heal_rows_load(const struct state *state, struct arena *mem, uint32_t *ret_n);
 struct heal *heal_rows_find(struct heal *rows, uint32_t n, uint64_t id);
 /* `subject` is SERVICE/SLOT or a host. A remediation for an alert uses the alert's id instead. */
 uint64_t heal_id(struct bytes subject);

@@ -75,7 +75,7 @@ static bool has_match(const struct names *n, struct bytes part)
 
 static void print_suggestion(struct buf *out, const struct names *n, struct bytes name)
 {
-    const char *near = nearest(name, n->items, n->count);
+    const char *near = nearest_word(name, n->items, n->count);
 
     if (near)
         buf_printf(out, ": did you mean %s?", near);
@@ -92,7 +92,7 @@ static void print_unknown_name(struct buf *out, const struct names *n, const cha
 
 static struct bytes make_warning(const struct buf *out, struct arena *mem)
 {
-    return wire_text_make(mem, buf_bytes(out), TEXT_MAX);
+    return wire_text_sanitize(mem, buf_bytes(out), TEXT_MAX);
 }
 
 static struct bytes first_part(struct bytes what)
@@ -111,8 +111,8 @@ static struct bytes text_after(struct bytes what, struct bytes part)
 
 /* ---- silences: RULE, SUBJECT or RULE/SUBJECT, where a subject may be SERVICE/SLOT ---- */
 
-struct bytes misnamed_silence(const struct context *c, const struct state *state, struct bytes what,
-                              struct arena *mem)
+struct bytes misnamed_check_silence(const struct context *c, const struct state *state,
+                                    struct bytes what, struct arena *mem)
 {
     struct names rules = {.mem = mem}, subjects = {.mem = mem}, all = {.mem = mem};
     struct bytes first = first_part(what), rest = text_after(what, first);
@@ -172,8 +172,8 @@ static void check_rule(struct buf *out, const struct alert_rule *rule, const str
     }
 }
 
-struct bytes misnamed_rules(const struct context *c, const struct alert_rules *applied,
-                            struct arena *mem)
+struct bytes misnamed_check_rules(const struct context *c, const struct alert_rules *applied,
+                                  struct arena *mem)
 {
     struct names services = {.mem = mem}, hosts = {.mem = mem}, defaults = {.mem = mem};
     struct buf out = {0};
@@ -194,8 +194,9 @@ struct bytes misnamed_rules(const struct context *c, const struct alert_rules *a
 
 /* ---- remediation workflows ---- */
 
-struct bytes misnamed_flows(const struct state *state, const struct heal_flows *applied,
-                            const struct heal_flow *builtin, uint32_t builtin_n, struct arena *mem)
+struct bytes misnamed_check_flows(const struct state *state, const struct heal_flows *applied,
+                                  const struct heal_flow *builtin, uint32_t builtin_n,
+                                  struct arena *mem)
 {
     struct names flows = {.mem = mem}, rules = {.mem = mem};
     struct rule_set set = {0};

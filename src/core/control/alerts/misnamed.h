@@ -14,13 +14,14 @@ struct state;
 
 /* These return a warning in `mem`, such as "there is no service wbe: did you mean web?". It is empty if all names
  * exist. */
-struct bytes misnamed_silence(const struct context *c, const struct state *state, struct bytes what,
-                              struct arena *mem);
-struct bytes misnamed_rules(const struct context *c, const struct alert_rules *applied,
-                            struct arena *mem);
+struct bytes misnamed_check_silence(const struct context *c, const struct state *state,
+                                    struct bytes what, struct arena *mem);
+struct bytes misnamed_check_rules(const struct context *c, const struct alert_rules *applied,
+                                  struct arena *mem);
 /* For remediation workflows: warns about a disabled workflow that is not in `builtin`, and about unknown alert
  * rules. */
-struct bytes misnamed_flows(const struct state *state, const struct heal_flows *applied,
-                            const struct heal_flow *builtin, uint32_t builtin_n, struct arena *mem);
+struct bytes misnamed_check_flows(const struct state *state, const struct heal_flows *applied,
+                                  const struct heal_flow *builtin, uint32_t builtin_n,
+                                  struct arena *mem);
 
 #endif

@@ -28,10 +28,10 @@ static void reset_receiver(struct receiver *r)
     *r = (struct receiver){0};
 }
 
-void receivers_deinit(struct receivers *n)
+void receivers_deinit(struct receivers *rs)
 {
     for (uint32_t i = 0; i < RECEIVERS_MAX; i++)
-        reset_receiver(&n->items[i]);
+        reset_receiver(&rs->items[i]);
 }
 
 /* ---- choosing the sender ---- */
@@ -52,7 +52,7 @@ static struct alert_turn_row read_sender_row(const struct turn *t, struct bytes 
     return row;
 }
 
-struct bytes receivers_problem(const struct turn *t, struct bytes receiver, struct arena *mem)
+struct bytes receivers_last_error(const struct turn *t, struct bytes receiver, struct arena *mem)
 {
     struct alert_turn_row row = read_sender_row(t, receiver, mem);
 
@@ -73,16 +73,16 @@ static bool is_sender(const struct context *c, const struct turn *t, struct byte
                       const struct alert_turn_row *row)
 {
     const struct members *members = c->catalog.members;
-    uint64_t own = hash64_pair(receiver, ulid_bytes(&c->self));
-    uint32_t alive = 0, before = 0;
+    uint64_t own_score = hash64_pair(receiver, ulid_bytes(&c->self));
+    uint32_t alive = 0, rank = 0;
 
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         if (m->state != MEMBER_STATE_ALIVE && !ulid_equal(&m->id, &c->self))
             continue;
         alive++;
-        before += hash64_pair(receiver, ulid_bytes(&m->id)) > own;
+        rank += hash64_pair(receiver, ulid_bytes(&m->id)) > own_score;
     }
-    return alive && row->turn % alive == before && !is_backing_off(t, row, alive);
+    return alive && row->turn % alive == rank && !is_backing_off(t, row, alive);
 }
 
 /* ---- pending notifications ---- */
@@ -139,15 +139,15 @@ static void collect_pending(struct pending_alerts *ret, const struct turn *t,
                             const struct alert_receiver *to, bool repeat)
 {
     uint32_t n, silences_n;
-    const struct alert *rows = alert_rows(t->state, &ret->mem, &n);
-    const struct silence_info *silences = alert_silences(t, &ret->mem, &silences_n);
+    const struct alert *rows = alert_rows_load(t->state, &ret->mem, &n);
+    const struct silence_info *silences = alert_list_silences(t, &ret->mem, &silences_n);
 
     ret->infos = arena_array(&ret->mem, n, sizeof(*ret->infos));
     ret->repeats = arena_array(&ret->mem, repeat ? n : 0, sizeof(*ret->repeats));
     ret->list.items = n ? mem_alloc(n * sizeof(*ret->list.items)) : NULL;
     for (uint32_t i = 0; i < n && ret->list.count + ret->repeats_n < ALERT_LIST_ALERTS_MAX_ITEMS;
          i++) {
-        struct alert_info info = alert_list_info(t, &rows[i], silences, silences_n, &ret->mem);
+        struct alert_info info = alert_list_describe(t, &rows[i], silences, silences_n, &ret->mem);
         enum due due = classify_alert(t, to, &rows[i], &info, &ret->mem);
 
         if (due == DUE_REPEAT && repeat)
@@ -246,31 +246,31 @@ static bool has_host_alert(const struct pending_alerts *pending)
 }
 
 /* Returns whether this new alert or resolution must wait for a later pass. */
-static bool must_wait(const struct receivers *n, const struct receiver *r,
+static bool must_wait(const struct receivers *rs, const struct receiver *r,
                       const struct pending_alerts *pending, uint32_t index, kith_time now_us)
 {
     const struct notification *item = &pending->list.items[index];
 
     if (!was_seen(&r->seen, item))
         return true;
-    return !item->resolved &&
-           (now_us < n->settled_us || (r->held_back && !is_host_alert(&pending->infos[index])));
+    return !item->resolved && (now_us < rs->delay_until_us ||
+                               (r->host_alerts_only && !is_host_alert(&pending->infos[index])));
 }
 
-static void send_notifications(struct receivers *n, struct receiver *r,
+static void send_notifications(struct receivers *rs, struct receiver *r,
                                const struct alert_receiver *to,
                                const struct pending_alerts *pending, struct turn *t)
 {
     struct arena mem = {0};
     struct alert_info *infos =
         arena_array(&mem, pending->list.count + pending->repeats_n, sizeof(*infos));
-    struct alert_list list = {.alerts = infos, .more = alert_rows_overflow(t->state, &mem)};
+    struct alert_list list = {.alerts = infos, .more = alert_rows_count_overflow(t->state, &mem)};
     struct buf out = {0};
 
     r->sent.items =
         pending->list.count ? mem_alloc(pending->list.count * sizeof(*r->sent.items)) : NULL;
     for (uint32_t i = 0; i < pending->list.count; i++) {
-        if (must_wait(n, r, pending, i, t->now_us))
+        if (must_wait(rs, r, pending, i, t->now_us))
             continue;
         infos[list.alerts_n++] = pending->infos[i];
         r->sent.items[r->sent.count++] = pending->list.items[i];
@@ -281,10 +281,10 @@ static void send_notifications(struct receivers *n, struct receiver *r,
         r->resend_us = t->now_us + RECEIVERS_RESEND;
     if (list.alerts_n) {
         alert_list_encode(&out, &list);
-        r->number = ++n->last_number;
-        r->until_us = t->now_us + RECEIVERS_TIMEOUT;
+        r->request_id = ++rs->last_request_id;
+        r->deadline_us = t->now_us + RECEIVERS_TIMEOUT;
         effects_add(t->out, &(struct effect){.kind = EFFECT_NOTIFY,
-                                             .notify = {.number = r->number,
+                                             .notify = {.number = r->request_id,
                                                         .webhook = to->webhook,
                                                         .mail = to->mail,
                                                         .alertmanager = to->alertmanager,
@@ -297,11 +297,11 @@ static void send_notifications(struct receivers *n, struct receiver *r,
     arena_deinit(&mem);
 }
 
-static void step_receiver(struct receivers *n, const struct rule_set *rules, uint32_t index,
+static void step_receiver(struct receivers *rs, const struct rule_set *rules, uint32_t index,
                           struct context *c, struct turn *t)
 {
     const struct alert_receiver *to = &rules->receivers[index];
-    struct receiver *r = &n->items[index];
+    struct receiver *r = &rs->items[index];
     struct pending_alerts pending = {0};
     struct alert_turn_row row = read_sender_row(t, to->name, &pending.mem);
 
@@ -309,8 +309,8 @@ static void step_receiver(struct receivers *n, const struct rule_set *rules, uin
         reset_receiver(r);
         r->name = bytes_of(mem_copy(to->name.data, to->name.len), to->name.len);
     }
-    if (r->number && t->now_us >= r->until_us) {
-        r->number = 0;
+    if (r->request_id && t->now_us >= r->deadline_us) {
+        r->request_id = 0;
         drop_list(&r->sent);
     }
     bool sends = is_sender(c, t, to->name, &row);
@@ -318,31 +318,31 @@ static void step_receiver(struct receivers *n, const struct rule_set *rules, uin
     if (!sends || t->now_us >= r->recheck_us) /* the next sender's records are newer */
         drop_list(&r->recorded);
     restore_records(r, rules, t);
-    if (!r->number && sends) {
+    if (!r->request_id && sends) {
         collect_pending(&pending, t, to,
                         to->alertmanager.len && (row.failed || t->now_us >= r->resend_us));
-        r->held_back = facts_is_minority(&c->catalog) && has_host_alert(&pending);
+        r->host_alerts_only = facts_is_minority(&c->catalog) && has_host_alert(&pending);
         if (pending.list.count || pending.repeats_n)
-            send_notifications(n, r, to, &pending, t);
+            send_notifications(rs, r, to, &pending, t);
     }
     drop_list(&r->seen);
     r->seen = pending.list;
     arena_deinit(&pending.mem);
 }
 
-void receivers_step(struct receivers *n, const struct rule_set *rules, struct context *c,
+void receivers_step(struct receivers *rs, const struct rule_set *rules, struct context *c,
                     struct turn *t)
 {
-    size_t dead = members_dead(c->catalog.members);
+    size_t dead = members_dead_count(c->catalog.members);
 
-    if (dead < n->dead &&
-        (!n->returned_us || t->now_us >= n->returned_us + RECEIVERS_SETTLE_APART)) {
-        n->returned_us = t->now_us;
-        n->settled_us = t->now_us + RECEIVERS_SETTLE;
+    if (dead < rs->dead &&
+        (!rs->returned_us || t->now_us >= rs->returned_us + RECEIVERS_DELAY_GAP)) {
+        rs->returned_us = t->now_us;
+        rs->delay_until_us = t->now_us + RECEIVERS_DELAY;
     }
-    n->dead = dead;
+    rs->dead = dead;
     for (uint32_t i = 0; i < rules->receivers_n && i < RECEIVERS_MAX; i++)
-        step_receiver(n, rules, i, c, t);
+        step_receiver(rs, rules, i, c, t);
 }
 
 /* ---- delivery results ---- */
@@ -357,21 +357,21 @@ static void record_outcome(struct turn *t, struct bytes receiver, struct bytes w
         row.turn += failed;
         row.failed = failed ? row.failed + 1 : 0;
         row.at_ms = t->wall_us / KITH_MS;
-        row.why = wire_text_make(&mem, why, ALERT_TURN_ROW_WHY_MAX);
+        row.why = wire_text_sanitize(&mem, why, ALERT_TURN_ROW_WHY_MAX);
         (void)alert_row_put(t, sender_key(receiver, &mem), &alert_turn_row_struct, &row,
                             /* keep_us= */ 0);
     }
     arena_deinit(&mem);
 }
 
-void receivers_handle_result(struct receivers *n, const struct rule_set *rules, struct context *c,
+void receivers_handle_result(struct receivers *rs, const struct rule_set *rules, struct context *c,
                              struct turn *t, const struct event_notified *e)
 {
-    struct receiver *r = n->items;
+    struct receiver *r = rs->items;
 
-    while (r < n->items + RECEIVERS_MAX && r->number != e->number)
+    while (r < rs->items + RECEIVERS_MAX && r->request_id != e->number)
         r++;
-    if (r == n->items + RECEIVERS_MAX || !e->number)
+    if (r == rs->items + RECEIVERS_MAX || !e->number)
         return;
     if (e->why.len)
         effect_log(t->out, LOG_WARN_, "cannot notify the receiver " BYTES_FMT ": " BYTES_FMT,
@@ -384,10 +384,10 @@ void receivers_handle_result(struct receivers *n, const struct rule_set *rules, 
         r->sent = (struct notification_list){0};
         r->recheck_us = t->now_us + RECEIVERS_RECHECK;
     }
-    if (!e->why.len && r->held_back)
-        n->settled_us = t->now_us + RECEIVERS_SETTLE;
+    if (!e->why.len && r->host_alerts_only)
+        rs->delay_until_us = t->now_us + RECEIVERS_DELAY;
     record_outcome(t, r->name, e->why);
-    r->number = 0;
+    r->request_id = 0;
     drop_list(&r->sent);
     c->counts.alerts_sent += !e->why.len;
 }

@@ -7,16 +7,16 @@
     {                                                                                              \
         (const uint8_t *)(text), sizeof(text) - 1                                                  \
     }
-#define WHOLE  1000ull /* counts, percentages and milliseconds are in thousandths */
-#define DAY_MS (24ull * 3600 * 1000)
-#define MIN_MS (60u * 1000)
+#define SCALE     1000ull /* counts, percentages and milliseconds are in thousandths */
+#define DAY_MS    (24ull * 3600 * 1000)
+#define MINUTE_MS (60u * 1000)
 
 /* The built-in rules. `when` is the condition as users see it, and `says` is the alert's message. */
 static const struct alert_rule defaults[] = {
     {.name = TEXT("host-gone"),
      .series = TEXT("member/*/gone"),
      .when = TEXT("member/*/gone > 0 for 1m"),
-     .for_ms = 1 * MIN_MS,
+     .for_ms = 1 * MINUTE_MS,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says = TEXT("host {subject} does not respond"),
      .advice = TEXT(
@@ -24,7 +24,7 @@ static const struct alert_rule defaults[] = {
     {.name = TEXT("no-majority"),
      .series = TEXT("kith/no_majority"),
      .when = TEXT("kith/no_majority > 0 for 1m"),
-     .for_ms = 1 * MIN_MS,
+     .for_ms = 1 * MINUTE_MS,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says =
          TEXT("{subject} sees no majority of the voters: locks, jobs and leases are not granted"),
@@ -33,7 +33,7 @@ static const struct alert_rule defaults[] = {
     {.name = TEXT("service-short"),
      .series = TEXT("service/*/missing"),
      .when = TEXT("service/*/missing > 0 for 2m"),
-     .for_ms = 2 * MIN_MS,
+     .for_ms = 2 * MINUTE_MS,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says = TEXT("service {subject} has fewer healthy instances than desired"),
      .advice = TEXT(
@@ -41,7 +41,7 @@ static const struct alert_rule defaults[] = {
     {.name = TEXT("no-room"),
      .series = TEXT("service/*/unplaced"),
      .when = TEXT("service/*/unplaced > 0 for 2m"),
-     .for_ms = 2 * MIN_MS,
+     .for_ms = 2 * MINUTE_MS,
      .says = TEXT("service {subject} needs more instances, and no host has capacity"),
      .advice =
          TEXT("Add a host, or see what uses the capacity: `kith advise`, `kith why {subject}`.")},
@@ -60,7 +60,7 @@ static const struct alert_rule defaults[] = {
     {.name = TEXT("receiver-failing"),
      .series = TEXT("receiver/*/failing"),
      .when = TEXT("receiver/*/failing > 0 for 1m"),
-     .for_ms = 1 * MIN_MS,
+     .for_ms = 1 * MINUTE_MS,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says = TEXT("notifications do not reach the receiver {subject}"),
      .advice = TEXT(
@@ -73,9 +73,9 @@ static const struct alert_rule defaults[] = {
     {.name = TEXT("disk-full"),
      .series = TEXT("host/disk"),
      .when = TEXT("host/disk > 95 % for 1m"),
-     .value = 95 * WHOLE,
+     .value = 95 * SCALE,
      .unit = FIGURE_UNIT_PERCENT,
-     .for_ms = 1 * MIN_MS,
+     .for_ms = 1 * MINUTE_MS,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says = TEXT("the disk of {subject} is nearly full"),
      .advice = TEXT(
@@ -84,17 +84,17 @@ static const struct alert_rule defaults[] = {
      .series = TEXT("host/disk_full_in"),
      .when = TEXT("host/disk_full_in < 3d for 30m"),
      .below = true,
-     .value = 3 * DAY_MS * WHOLE,
+     .value = 3 * DAY_MS * SCALE,
      .unit = FIGURE_UNIT_MS,
-     .for_ms = 30 * MIN_MS,
+     .for_ms = 30 * MINUTE_MS,
      .says = TEXT("the disk of {subject} will be full within three days at this rate"),
      .advice = TEXT("`kith plot {subject} disk --since 7d` shows when the growth began.")},
     {.name = TEXT("memory-short"),
      .series = TEXT("host/memory"),
      .when = TEXT("host/memory > 95 % for 10m"),
-     .value = 95 * WHOLE,
+     .value = 95 * SCALE,
      .unit = FIGURE_UNIT_PERCENT,
-     .for_ms = 10 * MIN_MS,
+     .for_ms = 10 * MINUTE_MS,
      .says = TEXT("{subject} is nearly out of memory"),
      .advice = TEXT(
          "`kith top` shows what uses it. Set resources.limits, or move a service with `kith move`.")},
@@ -102,15 +102,15 @@ static const struct alert_rule defaults[] = {
      .series = TEXT("kith/certificate_left"),
      .when = TEXT("kith/certificate_left < 14d"),
      .below = true,
-     .value = 14 * DAY_MS * WHOLE,
+     .value = 14 * DAY_MS * SCALE,
      .unit = FIGURE_UNIT_MS,
      .says = TEXT("the HTTPS certificate of {subject} expires within two weeks"),
      .advice = TEXT("Replace the file that --http-cert names.")},
     {.name = TEXT("disk-stands-still"),
      .series = TEXT("kith/unstored"),
      .when = TEXT("kith/unstored > 10 for 1m"),
-     .value = 10 * WHOLE,
-     .for_ms = 1 * MIN_MS,
+     .value = 10 * SCALE,
+     .for_ms = 1 * MINUTE_MS,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says = TEXT("writes to the disk of {subject} are stalled"),
      .advice = TEXT(
@@ -118,7 +118,7 @@ static const struct alert_rule defaults[] = {
     {.name = TEXT("mesh-out"),
      .series = TEXT("kith/mesh_out"),
      .when = TEXT("kith/mesh_out > 0 for 30s"),
-     .for_ms = MIN_MS / 2,
+     .for_ms = MINUTE_MS / 2,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says =
          TEXT("the mesh of {subject} is down: nothing on that host can reach a service through it"),
@@ -127,21 +127,21 @@ static const struct alert_rule defaults[] = {
     {.name = TEXT("network-out"),
      .series = TEXT("kith/network_out"),
      .when = TEXT("kith/network_out > 0 for 30s"),
-     .for_ms = MIN_MS / 2,
+     .for_ms = MINUTE_MS / 2,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says = TEXT("private networks do not work on {subject}"),
      .advice = TEXT("The log of its kithd has the cause and the remedy.")},
     {.name = TEXT("port-taken"),
      .series = TEXT("kith/ports_taken"),
      .when = TEXT("kith/ports_taken > 0 for 30s"),
-     .for_ms = MIN_MS / 2,
+     .for_ms = MINUTE_MS / 2,
      .severity = ALERT_SEVERITY_WARNING,
      .says = TEXT("another program on {subject} has a published port"),
      .advice = TEXT("`kith ports` names the port and the program.")},
     {.name = TEXT("ingress-certificate"),
      .series = TEXT("kith/ingress_certificate_bad"),
      .when = TEXT("kith/ingress_certificate_bad > 0 for 30s"),
-     .for_ms = MIN_MS / 2,
+     .for_ms = MINUTE_MS / 2,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says = TEXT("an HTTPS ingress certificate on {subject} cannot be used"),
      .advice = TEXT(
@@ -149,7 +149,7 @@ static const struct alert_rule defaults[] = {
     {.name = TEXT("https-expiring"),
      .series = TEXT("service/*/https_used"),
      .when = TEXT("service/*/https_used > 83 %"),
-     .value = 83 * WHOLE,
+     .value = 83 * SCALE,
      .unit = FIGURE_UNIT_PERCENT,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says = TEXT("a certificate of {subject} has less than a sixth of its lifetime left"),
@@ -169,13 +169,13 @@ static const struct alert_rule defaults[] = {
     {.name = TEXT("volume-degraded"),
      .series = TEXT("volume/*/degraded"),
      .when = TEXT("volume/*/degraded > 0 for 1m"),
-     .for_ms = 1 * MIN_MS,
+     .for_ms = 1 * MINUTE_MS,
      .says = TEXT("a standby copy of the volume {subject} is missing or behind"),
      .advice = TEXT("`kith volumes` shows the age of each copy, and the reason.")},
     {.name = TEXT("volume-unavailable"),
      .series = TEXT("volume/*/unavailable"),
      .when = TEXT("volume/*/unavailable > 0 for 1m"),
-     .for_ms = 1 * MIN_MS,
+     .for_ms = 1 * MINUTE_MS,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says = TEXT("the volume {subject} is unavailable, and has not failed over"),
      .advice = TEXT(
@@ -191,7 +191,7 @@ static const struct alert_rule defaults[] = {
     {.name = TEXT("audit-unwritten"),
      .series = TEXT("kith/audit_unwritten"),
      .when = TEXT("kith/audit_unwritten > 0 for 30s"),
-     .for_ms = MIN_MS / 2,
+     .for_ms = MINUTE_MS / 2,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says = TEXT("{subject} cannot write the files of its audit log"),
      .advice = TEXT(
@@ -206,7 +206,7 @@ static const struct alert_rule defaults[] = {
     {.name = TEXT("bus-growing"),
      .series = TEXT("service/*/growing"),
      .when = TEXT("service/*/growing > 0 for 2m"),
-     .for_ms = 2 * MIN_MS,
+     .for_ms = 2 * MINUTE_MS,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says =
          TEXT("the message bus has not finished growing: queues and streams are closed or missing"),
@@ -215,7 +215,7 @@ static const struct alert_rule defaults[] = {
     {.name = TEXT("standby-behind"),
      .series = TEXT("realm/*/behind"),
      .when = TEXT("realm/*/behind > 5m"),
-     .value = 5ull * MIN_MS * WHOLE,
+     .value = 5ull * MINUTE_MS * SCALE,
      .unit = FIGURE_UNIT_MS,
      .says = TEXT("the standby cluster of {subject} is behind"),
      .advice = TEXT(
@@ -224,7 +224,7 @@ static const struct alert_rule defaults[] = {
      .series = TEXT("kith/clock_off"),
      .when = TEXT("kith/clock_off > 0s for 1m"),
      .unit = FIGURE_UNIT_MS,
-     .for_ms = 1 * MIN_MS,
+     .for_ms = 1 * MINUTE_MS,
      .says = TEXT("the clock of {subject} differs from most other hosts by more than 30 s"),
      .advice = TEXT("Check that time is synchronised there: `timedatectl`.")},
 };
@@ -245,7 +245,7 @@ const struct alert_rule *rules_defaults(uint32_t *ret_n)
 }
 
 /* Returns the offset after the last slash. */
-static size_t last_part(struct bytes series)
+static size_t last_part_offset(struct bytes series)
 {
     size_t at = series.len;
 
@@ -258,18 +258,18 @@ const struct bytes *rules_anomaly_series(const struct rule_set *r, struct arena 
                                          uint32_t *ret_n)
 {
     struct bytes *ret = arena_array(mem, r->rules_n, sizeof(*ret));
-    const struct bytes mark = bytes_str(METRIC_ANOMALY);
+    const struct bytes prefix = bytes_str(METRIC_ANOMALY);
 
     *ret_n = 0;
     for (uint32_t i = 0; i < r->rules_n; i++) {
         struct bytes series = r->rules[i].series;
-        size_t at = last_part(series), len = series.len - at;
+        size_t at = last_part_offset(series), len = series.len - at;
 
-        if (r->rules[i].off || !bytes_starts(bytes_of(series.data + at, len), mark))
+        if (r->rules[i].off || !bytes_starts(bytes_of(series.data + at, len), prefix))
             continue;
         ret[(*ret_n)++] = bytes_str(arena_printf(mem, "%.*s%.*s", (int)at,
-                                                 (const char *)series.data, (int)(len - mark.len),
-                                                 (const char *)series.data + at + mark.len));
+                                                 (const char *)series.data, (int)(len - prefix.len),
+                                                 (const char *)series.data + at + prefix.len));
     }
     return ret;
 }

@@ -6,7 +6,7 @@ static bool may_run(const struct rolebook *book, struct bytes role, struct acces
 {
     struct authority_subject who;
 
-    return rolebook_subject(book, role, &role, 1, &who) &&
+    return rolebook_make_subject(book, role, &role, 1, &who) &&
            authority_allows(&who, ACCESS_RIGHT_RUN, object, /* why= */ NULL);
 }
 
@@ -19,18 +19,19 @@ static bool has_run_rule(const struct role_row *role)
     return false;
 }
 
-struct teams shared_user_teams(const struct catalog *c, const struct rolebook *book,
-                               struct arena *mem)
+struct teams shared_user_find_teams(const struct catalog *c, const struct rolebook *book,
+                                    struct arena *mem)
 {
     struct teams teams = {.book = book};
 
-    if (!book->roles_n || members_feature(c->members) < FEATURE_NETWORKS)
+    if (!book->roles_n || members_feature_level(c->members) < FEATURE_NETWORKS)
         return teams;
     teams.roles = arena_array(mem, book->roles_n, sizeof(*teams.roles));
     for (const struct rolebook_entry *e = rolebook_first(book, TABLE_ID_ROLE); e;
          e = rolebook_next(e)) {
-        if (has_run_rule(&e->role) && !may_run(book, e->key, authority_all(OBJECT_KIND_NODE)) &&
-            !may_run(book, e->key, authority_all(OBJECT_KIND_SERVICE)))
+        if (has_run_rule(&e->role) &&
+            !may_run(book, e->key, authority_wildcard(OBJECT_KIND_NODE)) &&
+            !may_run(book, e->key, authority_wildcard(OBJECT_KIND_SERVICE)))
             teams.roles[teams.roles_n++] = e->key;
     }
     return teams;
@@ -44,7 +45,8 @@ bool shared_user_is_exposed(const struct teams *teams, const struct catalog *c,
     if (!spec || !own_users_is_shared(spec))
         return false;
     for (uint32_t k = 0; k < teams->roles_n; k++) {
-        if (may_run(teams->book, teams->roles[k], authority_one(OBJECT_KIND_SERVICE, s->row.name)))
+        if (may_run(teams->book, teams->roles[k],
+                    authority_object(OBJECT_KIND_SERVICE, s->row.name)))
             return true;
     }
     return false;

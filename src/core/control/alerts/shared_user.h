@@ -14,8 +14,8 @@ struct teams {
 };
 
 /* Returns the teams, in `mem`. There are none while some hosts are too old to give a service its own user id. */
-struct teams shared_user_teams(const struct catalog *c, const struct rolebook *book,
-                               struct arena *mem);
+struct teams shared_user_find_teams(const struct catalog *c, const struct rolebook *book,
+                                    struct arena *mem);
 bool shared_user_is_exposed(const struct teams *teams, const struct catalog *c,
                             const struct service *s);
 

@@ -29,9 +29,9 @@ struct bytes wording_subject(struct bytes series, struct bytes host, struct aren
     const uint8_t *slash = subject.len ? memchr(subject.data, '/', subject.len) : NULL;
 
     if (!slash)
-        return wire_text_make(mem, host, ALERT_ROW_SUBJECT_MAX);
+        return wire_text_sanitize(mem, host, ALERT_ROW_SUBJECT_MAX);
     subject = bytes_of(slash + 1, subject.len - (size_t)(slash + 1 - subject.data));
-    return wire_text_make(mem, subject, ALERT_ROW_SUBJECT_MAX);
+    return wire_text_sanitize(mem, subject, ALERT_ROW_SUBJECT_MAX);
 }
 
 /* Prints one decimal place, unless it is 0. */
@@ -46,7 +46,7 @@ static void put_tenths(struct buf *out, uint64_t thousandths, const char *unit)
         buf_printf(out, "%llu%s", (unsigned long long)(tenths / 10), unit);
 }
 
-static void put_bytes(struct buf *out, uint64_t bytes, const char *per)
+static void put_bytes(struct buf *out, uint64_t bytes, const char *suffix)
 {
     static const char *const units[] = {" B", " KiB", " MiB", " GiB", " TiB"};
     unsigned u = 0;
@@ -59,10 +59,10 @@ static void put_bytes(struct buf *out, uint64_t bytes, const char *per)
         put_tenths(out, bytes * 1000 / 1024, units[u + 1]);
     else
         buf_printf(out, "%llu%s", (unsigned long long)bytes, units[u]);
-    buf_str(out, per);
+    buf_str(out, suffix);
 }
 
-void wording_value(struct buf *out, uint64_t value, enum figure_unit unit)
+void wording_print_value(struct buf *out, uint64_t value, enum figure_unit unit)
 {
     switch (unit) {
     case FIGURE_UNIT_COUNT:
@@ -92,12 +92,12 @@ void wording_value(struct buf *out, uint64_t value, enum figure_unit unit)
 /* Appends `text`, replacing each {subject}. */
 static void put_text(struct buf *out, struct bytes text, struct bytes subject)
 {
-    const struct bytes mark = bytes_str(SUBJECT);
+    const struct bytes placeholder = bytes_str(SUBJECT);
 
     for (size_t i = 0; i < text.len; i++) {
-        if (bytes_starts(bytes_of(text.data + i, text.len - i), mark)) {
+        if (bytes_starts(bytes_of(text.data + i, text.len - i), placeholder)) {
             buf_append(out, subject.data, subject.len);
-            i += mark.len - 1;
+            i += placeholder.len - 1;
         } else {
             buf_byte(out, text.data[i]);
         }
@@ -121,13 +121,13 @@ void wording_fill(struct alert_row *ret, const struct finding *f, struct bytes h
         buf_printf(&text, BYTES_FMT ", ", BYTES_ARG(f->metric->why));
     } else if (f->metric->value != METRIC_UNKNOWN) {
         buf_printf(&text, BYTES_FMT " is ", BYTES_ARG(metric));
-        wording_value(&text, f->metric->value, f->metric->unit);
+        wording_print_value(&text, f->metric->value, f->metric->unit);
         buf_str(&text, ", ");
     }
     buf_printf(&text, "the rule is " BYTES_FMT, BYTES_ARG(f->rule->when));
     put_text(&advice, f->rule->advice, ret->subject);
-    ret->text = wire_text_make(mem, buf_bytes(&text), ALERT_ROW_TEXT_MAX);
-    ret->advice = wire_text_make(mem, buf_bytes(&advice), ALERT_ROW_ADVICE_MAX);
+    ret->text = wire_text_sanitize(mem, buf_bytes(&text), ALERT_ROW_TEXT_MAX);
+    ret->advice = wire_text_sanitize(mem, buf_bytes(&advice), ALERT_ROW_ADVICE_MAX);
     buf_deinit(&text);
     buf_deinit(&advice);
 }

@@ -22,7 +22,7 @@ void audit_free(struct audit *a)
     buf_deinit(&a->why);
     outflow_deinit(&a->outflow);
     witness_deinit(&a->witness);
-    keys_wipe(&a->pair, sizeof(a->pair));
+    keys_wipe(&a->sign_keys, sizeof(a->sign_keys));
     mem_free(a);
 }
 
@@ -67,7 +67,7 @@ bool audit_is_full(const struct audit *a)
 
 /* ---- settings ---- */
 
-struct audit_settings audit_settings_now(const struct state *state)
+struct audit_settings audit_load_settings(const struct state *state)
 {
     struct audit_settings ret = {0};
     struct wire_error err;
@@ -110,16 +110,16 @@ void audit_print_settings(struct buf *out, uint64_t size_bytes, uint64_t age_ms,
     buf_str(out, all ? "with --all" : "without --all");
 }
 
-static void write_settings(struct audit *a, struct turn *t, const struct audit_settings *now)
+static void write_settings(struct audit *a, struct turn *t, const struct audit_settings *settings)
 {
     struct buf detail = {0};
 
-    buf_append(&detail, now->changed_by.data, now->changed_by.len);
-    if (now->on) {
+    buf_append(&detail, settings->changed_by.data, settings->changed_by.len);
+    if (settings->on) {
         buf_str(&detail, ": ");
-        audit_print_settings(&detail, now->size_bytes, now->age_ms, now->all);
+        audit_print_settings(&detail, settings->size_bytes, settings->age_ms, settings->all);
     }
-    write_daemon_line(a, t, now->on ? "audit_on" : "audit_off",
+    write_daemon_line(a, t, settings->on ? "audit_on" : "audit_off",
                       (struct audit_entry){.detail = buf_bytes(&detail)});
     buf_deinit(&detail);
 }
@@ -128,14 +128,14 @@ static void write_settings(struct audit *a, struct turn *t, const struct audit_s
  * line does that. */
 static void apply_settings(struct audit *a, struct turn *t, const struct row *row)
 {
-    struct audit_settings now = audit_settings_now(t->state);
-    bool options_changed = now.size_bytes != a->settings.size_bytes ||
-                           now.age_ms != a->settings.age_ms || now.all != a->settings.all;
+    struct audit_settings settings = audit_load_settings(t->state);
+    bool options_changed = settings.size_bytes != a->settings.size_bytes ||
+                           settings.age_ms != a->settings.age_ms || settings.all != a->settings.all;
 
-    if ((now.on != a->settings.on || (now.on && options_changed)) &&
+    if ((settings.on != a->settings.on || (settings.on && options_changed)) &&
         !ulid_equal(&row->origin, &a->self))
-        write_settings(a, t, &now);
-    a->settings = now;
+        write_settings(a, t, &settings);
+    a->settings = settings;
     a->settings.changed_by = (struct bytes){0};
 }
 
@@ -188,7 +188,7 @@ static void apply_head_row(struct audit *a, struct turn *t, const struct row *ro
     arena_deinit(&mem);
 }
 
-void audit_row(struct audit *a, struct turn *t, const struct row *row)
+void audit_on_row(struct audit *a, struct turn *t, const struct row *row)
 {
     if (row->table == TABLE_ID_AUDIT)
         apply_settings(a, t, row);
@@ -248,13 +248,14 @@ static void load_heads(struct audit *a, const struct turn *t)
 void audit_start(struct audit *a, struct turn *t, const struct event_start *start)
 {
     a->self = start->node;
-    audit_head_pair(&a->pair, bytes_of(start->sign_secret, sizeof(start->sign_secret)), &a->self);
-    a->settings = audit_settings_now(t->state);
+    audit_head_derive_keys(&a->sign_keys, bytes_of(start->sign_secret, sizeof(start->sign_secret)),
+                           &a->self);
+    a->settings = audit_load_settings(t->state);
     a->settings.changed_by = (struct bytes){0};
     a->flushed_us = t->now_us - AUDIT_FLUSH_INTERVAL;
     load_heads(a, t);
     load_lines(a, start);
-    a->resumed = a->chain.number;
+    a->line_at_start = a->chain.number;
     witness_start(&a->witness, start);
 }
 
@@ -264,7 +265,7 @@ void audit_sign(struct audit *a, const struct turn *t, struct buf *out)
 {
     if (t->wall_us / KITH_MS > a->signed_ms)
         a->signed_ms = t->wall_us / KITH_MS;
-    audit_head_write(out, &a->self, &a->chain, a->signed_ms, &a->pair);
+    audit_head_write(out, &a->self, &a->chain, a->signed_ms, &a->sign_keys);
 }
 
 static void publish_head(struct audit *a, struct turn *t)
@@ -276,13 +277,13 @@ static void publish_head(struct audit *a, struct turn *t)
     audit_head_row_encode(&value, &(struct audit_head_row){.note = buf_bytes(&note),
                                                            .at_ms = a->signed_ms,
                                                            .boot = t->post->boot,
-                                                           .resumed = a->resumed,
+                                                           .resumed = a->line_at_start,
                                                            .breaks = a->breaks.items,
                                                            .breaks_n = a->breaks.count});
     (void)state_put(t->state, TABLE_ID_AUDIT_HEAD, ulid_bytes(&a->self), buf_bytes(&value),
                     /* major= */ 0, /* expires_ms= */ 0);
     a->signed_to = a->chain.number;
-    a->sign_us = t->now_us + AUDIT_SIGN_INTERVAL;
+    a->next_sign_us = t->now_us + AUDIT_SIGN_INTERVAL;
     buf_deinit(&note);
     buf_deinit(&value);
 }
@@ -291,8 +292,9 @@ static void publish_head(struct audit *a, struct turn *t)
 
 static void request_file_io(struct turn *t, const struct effect_audit *e)
 {
-    effects_add(t->out, &(struct effect){
-                            .kind = EFFECT_AUDIT, .wait = state_unstored(t->state), .audit = *e});
+    effects_add(t->out, &(struct effect){.kind = EFFECT_AUDIT,
+                                         .wait = state_unstored_token(t->state),
+                                         .audit = *e});
 }
 
 /* While auditing is off, no retention limit applies, so the existing files are kept. */
@@ -323,7 +325,7 @@ void audit_read(struct audit *a, struct turn *t, uint64_t request, struct bytes 
                                              .audit = {.request = request, .question = query}});
 }
 
-static void drop_rows(struct audit *a, struct turn *t, uint64_t flushed)
+static void drop_flushed_lines(struct audit *a, struct turn *t, uint64_t flushed)
 {
     struct bytes rest = buf_bytes(&a->unflushed), kept = rest, text, last = {0};
     struct buf unflushed = {0};
@@ -345,7 +347,7 @@ static void drop_rows(struct audit *a, struct turn *t, uint64_t flushed)
 
 /* In the event, `filing` marks the result of a flush, `filed` is the last line in the files, and `astray` is a line
  * that did not follow the last one there, or 0. */
-void audit_flush_done(struct audit *a, struct turn *t, const struct event_audited *e)
+void audit_on_flush_done(struct audit *a, struct turn *t, const struct event_audited *e)
 {
     if (!e->filing)
         return;
@@ -360,7 +362,7 @@ void audit_flush_done(struct audit *a, struct turn *t, const struct event_audite
     a->failing = e->why.len > 0;
     buf_reset(&a->why);
     buf_append(&a->why, e->why.data, e->why.len);
-    drop_rows(a, t, e->filed);
+    drop_flushed_lines(a, t, e->filed);
     if (e->astray)
         report_break(a, t, &a->self, e->astray, "does not follow the last one in its files");
     if (e->kept_from <= a->kept_from)
@@ -387,7 +389,7 @@ static kith_time flush_deadline(const struct audit *a)
 
 static kith_time sign_deadline(const struct audit *a)
 {
-    return a->signed_to < a->chain.number ? a->sign_us : KITH_NEVER;
+    return a->signed_to < a->chain.number ? a->next_sign_us : KITH_NEVER;
 }
 
 kith_time audit_deadline(const struct audit *a)
@@ -421,7 +423,7 @@ void audit_write_outflow(struct audit *a, struct turn *t)
     }
 }
 
-bool audit_settle(struct audit *a, struct turn *t)
+bool audit_reconcile(struct audit *a, struct turn *t)
 {
     if (t->now_us < audit_deadline(a))
         return false;
@@ -447,5 +449,5 @@ void audit_stop(struct audit *a, struct turn *t)
         flush_lines(a, t, /* request= */ 0, (struct bytes){0});
     write_omitted(a, t);
     audit_write_outflow(a, t);
-    a->sign_us = 0;
+    a->next_sign_us = 0;
 }

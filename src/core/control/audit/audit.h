@@ -35,18 +35,18 @@ struct audit {
     struct audit_settings settings; /* without `changed_by` */
     const struct members *members;
     struct ulid self;
-    struct sign_pair pair;
+    struct sign_pair sign_keys;
     struct audit_chain chain;
-    uint64_t resumed;     /* number of the last line when this daemon started */
-    struct buf unflushed; /* the lines that so far exist only as local rows */
-    uint32_t flushes;     /* flushes in flight */
-    bool failing;         /* the last flush failed */
-    struct buf why;       /* the error of the last flush */
-    kith_time flushed_us; /* start of the last flush */
-    uint64_t kept_from;   /* first retained line, as in the last `rotate` line */
-    uint64_t signed_to;   /* number of the line that holds the last head */
-    kith_time sign_us;    /* earliest time for the next head */
-    int64_t signed_ms;    /* time of the latest head; never decreases */
+    uint64_t line_at_start; /* number of the last line when this daemon started */
+    struct buf unflushed;   /* the lines that so far exist only as local rows */
+    uint32_t flushes;       /* flushes in flight */
+    bool failing;           /* the last flush failed */
+    struct buf why;         /* the error of the last flush */
+    kith_time flushed_us;   /* start of the last flush */
+    uint64_t kept_from;     /* first retained line, as in the last `rotate` line */
+    uint64_t signed_to;     /* number of the line that holds the last head */
+    kith_time next_sign_us; /* earliest time for the next head */
+    int64_t signed_ms;      /* time of the latest head; never decreases */
     struct audit_refusals refusals;
     struct outflow outflow;
     struct witness witness;
@@ -58,10 +58,10 @@ void audit_free(struct audit *a);
 
 void audit_start(struct audit *a, struct turn *t, const struct event_start *start);
 /* Call when a row of table audit or audit_head has changed. */
-void audit_row(struct audit *a, struct turn *t, const struct row *row);
+void audit_on_row(struct audit *a, struct turn *t, const struct row *row);
 
 /* Returns the stored settings with defaults applied. Strings are borrowed from the state. */
-struct audit_settings audit_settings_now(const struct state *state);
+struct audit_settings audit_load_settings(const struct state *state);
 
 /* Example output: "size 1GiB, age 90d, without --all". A size or age of 0 is omitted. */
 void audit_print_settings(struct buf *out, uint64_t size_bytes, uint64_t age_ms, bool all);
@@ -72,15 +72,15 @@ void audit_write(struct audit *a, struct turn *t, struct audit_entry entry);
 void audit_write_outflow(struct audit *a, struct turn *t);
 /* Returns whether the backlog has reached AUDIT_BACKLOG, so that changes must be refused. */
 bool audit_is_full(const struct audit *a);
-/* Appends a signed head of the current log. Effects that disclose it must wait for state_unstored(). */
+/* Appends a signed head of the current log. Effects that disclose it must wait for state_unstored_token(). */
 void audit_sign(struct audit *a, const struct turn *t, struct buf *out);
 
 /* Requests a read of the files, after flushing pending lines if possible. `query` is an encoded get_audit. */
 void audit_read(struct audit *a, struct turn *t, uint64_t request, struct bytes query);
-void audit_flush_done(struct audit *a, struct turn *t, const struct event_audited *e);
+void audit_on_flush_done(struct audit *a, struct turn *t, const struct event_audited *e);
 
 /* Runs the work that is due. Returns true if it wrote a replicated row. */
-bool audit_settle(struct audit *a, struct turn *t);
+bool audit_reconcile(struct audit *a, struct turn *t);
 kith_time audit_deadline(const struct audit *a);
 /* Call at shutdown. Writes the lines for the counts that are still only in memory. */
 void audit_stop(struct audit *a, struct turn *t);

@@ -20,11 +20,11 @@ bool audit_refusals_admit(struct audit_refusals *r, kith_time now_us, bool known
 
 static bool admit_unknown(struct audit_refusals *r, kith_time now_us)
 {
-    if (now_us < r->unknown_us || r->unknown) {
-        r->unknown = true;
+    if (now_us < r->next_unknown_us || r->omitted_unknown) {
+        r->omitted_unknown = true;
         return false;
     }
-    r->unknown_us = now_us + AUDIT_REFUSALS_INTERVAL;
+    r->next_unknown_us = now_us + AUDIT_REFUSALS_INTERVAL;
     return true;
 }
 
@@ -63,9 +63,9 @@ uint64_t audit_refusals_take_omitted(struct audit_refusals *r, kith_time now_us)
 {
     uint64_t count = r->omitted;
 
-    if (r->unknown)
-        r->unknown_us = now_us + AUDIT_REFUSALS_INTERVAL;
+    if (r->omitted_unknown)
+        r->next_unknown_us = now_us + AUDIT_REFUSALS_INTERVAL;
     r->omitted = 0;
-    r->unknown = false;
+    r->omitted_unknown = false;
     return count;
 }

@@ -17,14 +17,14 @@
 
 struct audit_refusals { /* zero-initialize before use */
     struct token_bucket bucket;
-    kith_time unknown_us; /* unknown tokens get no line before this time */
+    kith_time next_unknown_us; /* unknown tokens get no line before this time */
     struct {
         uint64_t hash; /* of the token's accessor */
         kith_time until_us;
     } invalid[AUDIT_REFUSALS_TOKENS];
     uint64_t omitted;
-    bool unknown;        /* some omitted refusals had an unknown token */
-    kith_time report_us; /* when to log the omitted count */
+    bool omitted_unknown; /* some omitted refusals had an unknown token */
+    kith_time report_us;  /* when to log the omitted count */
 };
 
 /* Return whether a refusal gets its own line. If not, it is counted as omitted. `accessor` is empty for an unknown

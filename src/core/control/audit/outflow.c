@@ -24,8 +24,8 @@ void outflow_deinit(struct outflow *o)
     arena_deinit(&o->mem);
 }
 
-static struct outflow_sum *begin_sum(struct outflow *o, kith_time now_us,
-                                     const struct outflow_sum *key)
+static struct outflow_sum *create_sum(struct outflow *o, kith_time now_us,
+                                      const struct outflow_sum *key)
 {
     struct outflow_sum *sum = arena_alloc(&o->mem, sizeof(*sum));
 
@@ -60,7 +60,7 @@ void outflow_add(struct outflow *o, kith_time now_us, const struct outflow_item 
         sum = TREE_FIND(outflow_sums, &o->sums, &key);
     }
     if (!sum)
-        sum = begin_sum(o, now_us, &key);
+        sum = create_sum(o, now_us, &key);
     sum->count += item->count ? item->count : 1;
     sum->bytes += item->bytes;
     buf_deinit(&object);

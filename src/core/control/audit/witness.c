@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#define LOCAL "audit/heads/" /* followed by the node id */
+#define HEADS_ROW_PREFIX "audit/heads/" /* followed by the node id */
 
 struct witnessed {
     struct ulid node;
@@ -49,21 +49,21 @@ static void store_log(struct turn *t, const struct witnessed *item)
 {
     struct buf name = {0};
 
-    buf_printf(&name, LOCAL "%s", ulid_text(&item->node).s);
+    buf_printf(&name, HEADS_ROW_PREFIX "%s", ulid_text(&item->node).s);
     state_put_local(t->state, buf_bytes(&name), buf_bytes(&item->seen));
     buf_deinit(&name);
 }
 
 void witness_start(struct witness *w, const struct event_start *start)
 {
-    const size_t prefix = sizeof(LOCAL) - 1;
+    const size_t prefix = sizeof(HEADS_ROW_PREFIX) - 1;
     struct arena mem = {0};
     struct ulid node;
 
     for (size_t i = 0; i < start->locals_n; i++) {
         const struct local_row *row = &start->locals[i];
 
-        if (!bytes_starts(row->name, bytes_str(LOCAL)) ||
+        if (!bytes_starts(row->name, bytes_str(HEADS_ROW_PREFIX)) ||
             ulid_parse(&node, bytes_of(row->name.data + prefix, row->name.len - prefix)) != 0)
             continue;
         struct witnessed *item = add_log(w, &node);
@@ -80,7 +80,7 @@ void witness_start(struct witness *w, const struct event_start *start)
  * contradicted head. */
 static uint32_t pick_head_to_drop(const struct audit_head_seen *heads, uint32_t n)
 {
-    int64_t least = INT64_MAX;
+    int64_t min_gap = INT64_MAX;
     uint32_t at = 1;
 
     for (uint32_t i = 1; i + 1 < n; i++) {
@@ -88,8 +88,8 @@ static uint32_t pick_head_to_drop(const struct audit_head_seen *heads, uint32_t 
         int64_t gap = 1024 * (heads[i + 1].at_ms - heads[i - 1].at_ms) /
                       ((age_ms > 0 ? age_ms : 0) + KITH_MIN / KITH_MS);
 
-        if (gap <= least && !heads[i].contradicted) {
-            least = gap;
+        if (gap <= min_gap && !heads[i].contradicted) {
+            min_gap = gap;
             at = i;
         }
     }
@@ -149,20 +149,20 @@ uint64_t witness_record(struct witness *w, struct turn *t, const struct audit_he
     }
     if (n && audit_head_read(&last, heads[n - 1].note))
         relation = relate_heads(&last, &heads[n - 1].boot, head, row);
-    bool proves = n && relation == HEAD_CONTRADICTS && proofs < WITNESS_PROOFS;
+    bool is_proof = n && relation == HEAD_CONTRADICTS && proofs < WITNESS_PROOFS;
 
-    if (proves)
+    if (is_proof)
         heads[n - 1].contradicted = true;
     heads[n++] = (struct audit_head_seen){
         .note = row->note, .at_ms = t->wall_us / KITH_MS, .boot = row->boot};
     if (relation != HEAD_REPEATS)
         thin_and_store(item ? item : add_log(w, &head->node), t, heads, n);
     arena_deinit(&mem);
-    return proves ? last.chain.number : 0;
+    return is_proof ? last.chain.number : 0;
 }
 
-struct audit_heads witness_heads(const struct witness *w, const struct ulid *node, int64_t from_ms,
-                                 struct arena *mem)
+struct audit_heads witness_get_heads(const struct witness *w, const struct ulid *node,
+                                     int64_t from_ms, struct arena *mem)
 {
     struct audit_heads_seen seen = decode_heads(find_log(w, node), mem);
     struct bytes *notes = arena_array(mem, seen.heads_n, sizeof(*notes));

@@ -35,8 +35,8 @@ uint64_t witness_record(struct witness *w, struct turn *t, const struct audit_he
                         const struct audit_head *head, int64_t from_ms);
 /* Returns one log's heads received at or after `from_ms`, oldest first. The list is in `mem`, and the notes are
  * valid until `w` changes. */
-struct audit_heads witness_heads(const struct witness *w, const struct ulid *node, int64_t from_ms,
-                                 struct arena *mem);
+struct audit_heads witness_get_heads(const struct witness *w, const struct ulid *node,
+                                     int64_t from_ms, struct arena *mem);
 /* Drops the logs whose last head arrived before `before_ms`. */
 void witness_forget(struct witness *w, struct turn *t, int64_t before_ms);
 

@@ -7,9 +7,9 @@
 #include "core/control/services/bus.h"
 #include "lib/base/url.h"
 
-static bool has_eligible_host(const struct members *all)
+static bool has_eligible_host(const struct members *members)
 {
-    for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         for (uint32_t k = 0; m->row && k < m->row->tags_n; k++) {
             if (bytes_equal_str(m->row->tags[k].key, BUS_TAG))
                 return true;
@@ -25,7 +25,8 @@ static struct bytes describe_problem(const struct context *c, const struct servi
         return (struct bytes){0};
     if (s)
         return bytes_str("no server is healthy: `kith why " BUS_SERVICE "` shows the reason");
-    if (members_feature(c->catalog.members) < FEATURE_BUS && has_eligible_host(c->catalog.members))
+    if (members_feature_level(c->catalog.members) < FEATURE_BUS &&
+        has_eligible_host(c->catalog.members))
         return bytes_str(
             "it starts once all hosts run a version that supports it: `kith -o wide members` shows the versions");
     if (has_eligible_host(c->catalog.members))
@@ -33,7 +34,7 @@ static struct bytes describe_problem(const struct context *c, const struct servi
     return bytes_str("no host runs it: set `messages: on` in kithd.yaml on one host or on three");
 }
 
-static const struct bound_port *port_named(const struct instance_row *row, const char *name)
+static const struct bound_port *find_port(const struct instance_row *row, const char *name)
 {
     for (uint32_t k = 0; k < row->ports_n; k++) {
         if (bytes_equal_str(row->ports[k].name, name))
@@ -54,13 +55,13 @@ static uint32_t list_servers(const struct context *c, const struct service *s, c
         return 0;
     INSTANCES_FOREACH (i, service_instances(s)) {
         const struct instance_row *row = instance_decode(i, mem);
-        const struct bound_port *at = port_named(row, port);
+        const struct bound_port *bound = find_port(row, port);
 
-        if (n == BUS_SERVERS_MAX_ITEMS || !instance_is_serving(&c->catalog, i) || !at)
+        if (n == BUS_SERVERS_MAX_ITEMS || !instance_is_serving(&c->catalog, i) || !bound)
             continue;
         buf_reset(&text);
         buf_str(&text, scheme);
-        hostport_print(&text, row->addr, at->port);
+        hostport_print(&text, row->addr, bound->port);
         ret[n++] = arena_bytes(mem, buf_bytes(&text));
     }
     buf_deinit(&text);
@@ -68,7 +69,7 @@ static uint32_t list_servers(const struct context *c, const struct service *s, c
 }
 
 /* Returns whether the service uses the bus, and so has a key. */
-static bool is_user(const struct context *c, struct bytes service)
+static bool is_bus_user(const struct context *c, struct bytes service)
 {
     const struct service *s = catalog_find(&c->catalog, service);
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
@@ -76,7 +77,7 @@ static bool is_user(const struct context *c, struct bytes service)
     return spec && spec->bus.uses;
 }
 
-static bool is_holder(const struct incoming *in)
+static bool has_token(const struct incoming *in)
 {
     return in->permissions && in->permissions->token;
 }
@@ -97,13 +98,13 @@ void bus_send_details(const struct context *c, struct turn *t, const struct inco
                            .websocket_n =
                                list_servers(c, s, BUS_WEBSOCKET, "wss://", websocket, &mem),
                            .user = user,
-                           .holder = is_holder(in),
+                           .holder = has_token(in),
                            .edition = revision};
 
     if (user.len && !key32_is_zero(&c->bus)) {
-        bus_keys_seed(&key, &c->bus, user);
-        bus_keys_password(&password, &c->bus, user);
-        bus_keys_ca(&ca, &c->bus);
+        bus_keys_print_seed(&key, &c->bus, user);
+        bus_keys_print_password(&password, &c->bus, user);
+        bus_keys_print_ca(&ca, &c->bus);
     }
     response.problem = describe_problem(c, s, response.servers_n);
     response.key = buf_bytes(&key);
@@ -127,11 +128,11 @@ void bus_answer(const struct context *c, struct turn *t, const struct incoming *
     struct wire_error err;
 
     if (get_bus_decode(&request, in->payload, &mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else if (!request.service.len)
-        bus_send_details(c, t, in, bytes_str(is_holder(in) ? "" : BUS_OPERATOR),
+        bus_send_details(c, t, in, bytes_str(has_token(in) ? "" : BUS_OPERATOR),
                          /* revision= */ (struct bytes){0});
-    else if (is_user(c, request.service))
+    else if (is_bus_user(c, request.service))
         bus_send_details(c, t, in, request.service, /* revision= */ (struct bytes){0});
     else
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,

@@ -87,7 +87,7 @@ static const struct port_spec ports[] = {PORTS,
 static const struct port_spec ports_websocket[] = {
     PORTS, {.name = TEXT(BUS_WEBSOCKET), .port = PORT_BUS_WEBSOCKET}};
 #define BASE_PORTS 3u
-static const struct pair require[] = {{.key = TEXT(BUS_TAG), .value = TEXT("on")}};
+static const struct pair required_tags[] = {{.key = TEXT(BUS_TAG), .value = TEXT("on")}};
 static const struct bytes metered_streams[] = {TEXT("DEAD")};
 static const uint32_t backoff_ms[] = {1000, 2000, 5000};
 
@@ -130,7 +130,7 @@ static const struct file_spec single_files[][FILES_N] = VARIANTS(CONF(SINGLE_DIR
 
 #define COUNT(items) (sizeof(items) / sizeof(*(items)))
 
-unsigned bus_listener_named(struct bytes name)
+unsigned bus_listener_from_name(struct bytes name)
 {
     return bytes_equal_str(name, BUS_MQTT)        ? BUS_LISTENER_MQTT
            : bytes_equal_str(name, BUS_WEBSOCKET) ? BUS_LISTENER_WEBSOCKET
@@ -145,13 +145,13 @@ unsigned bus_listeners_read(struct bytes tag)
     for (size_t k = 0; k <= tag.len; k++) {
         if (k < tag.len && tag.data[k] != ',')
             continue;
-        ret |= bus_listener_named(bytes_of(tag.data + from, k - from));
+        ret |= bus_listener_from_name(bytes_of(tag.data + from, k - from));
         from = k + 1;
     }
     return ret;
 }
 
-static void open_ports(struct service_spec *ret, unsigned listeners)
+static void set_ports(struct service_spec *ret, unsigned listeners)
 {
     ret->ports = listeners == BUS_LISTENER_WEBSOCKET ? ports_websocket : ports;
     ret->ports_n = BASE_PORTS + (listeners & BUS_LISTENER_MQTT ? 1 : 0) +
@@ -160,7 +160,7 @@ static void open_ports(struct service_spec *ret, unsigned listeners)
 
 void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned variant)
 {
-    bool open = variant & BUS_OPEN_MONITOR;
+    bool open_monitor = variant & BUS_OPEN_MONITOR;
 
     *ret = (struct service_spec){
         .name = bytes_str(BUS_SERVICE),
@@ -168,7 +168,7 @@ void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned varia
         .argv = argv,
         .argv_n = COUNT(argv),
         .check = {.kind = CHECK_KIND_HTTP,
-                  .path = bytes_str(open ? HEALTH_PAGE : MONITOR_PATH HEALTH_PAGE),
+                  .path = bytes_str(open_monitor ? HEALTH_PAGE : MONITOR_PATH HEALTH_PAGE),
                   .port = bytes_str("http"),
                   .every_ms = 1000,
                   .timeout_ms = 500,
@@ -184,13 +184,13 @@ void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned varia
         .liveness = servers > 1 ? &liveness_clustered : NULL,
         .data = DATA_KIND_STATE,
         .files = servers > 1 ? clustered_files[variant] : single_files[variant],
-        .files_n = open ? FILES_N - 1 : FILES_N,
+        .files_n = open_monitor ? FILES_N - 1 : FILES_N,
         .bus = {.uses = true, .streams = metered_streams, .streams_n = COUNT(metered_streams)},
-        .require = require,
-        .require_n = COUNT(require),
+        .require = required_tags,
+        .require_n = COUNT(required_tags),
         .apart = true,
     };
-    open_ports(ret, variant & BUS_LISTENERS);
+    set_ports(ret, variant & BUS_LISTENERS);
 }
 
 const struct check_spec *bus_service_grown_liveness(void)
@@ -214,8 +214,8 @@ void bus_service_fill_bridge(struct service_spec *ret)
         .partition = PARTITION_QUORUM,
         .wants = wants,
         .wants_n = COUNT(wants),
-        .require = require,
-        .require_n = COUNT(require),
+        .require = required_tags,
+        .require_n = COUNT(required_tags),
         .restart = {.backoff_ms = backoff_ms, .backoff_ms_n = COUNT(backoff_ms), .per_ms = 600000},
         .stop = {.grace_ms = 2000},
     };

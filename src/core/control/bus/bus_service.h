@@ -29,8 +29,8 @@
 #define BUS_OPEN_MONITOR  4u
 #define BUS_VARIANTS      (BUS_LISTENERS | BUS_OPEN_MONITOR)
 
-unsigned bus_listener_named(struct bytes name); /* 0 for an unknown name */
-unsigned bus_listeners_read(struct bytes tag);  /* ignores unknown names */
+unsigned bus_listener_from_name(struct bytes name); /* 0 for an unknown name */
+unsigned bus_listeners_read(struct bytes tag);      /* ignores unknown names */
 
 /* `variant` is a mask within BUS_VARIANTS. *ret points to static data. */
 void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned variant);

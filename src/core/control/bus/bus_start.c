@@ -19,12 +19,13 @@ static bool is_eligible(const struct member *host)
  * not support the bus. */
 static uint32_t count_hosts(const struct context *c)
 {
-    const struct members *all = c->catalog.members;
+    const struct members *members = c->catalog.members;
     uint32_t n = 0;
 
-    if (!is_eligible(members_get(all, &c->self)) || members_feature(all) < FEATURE_BUS)
+    if (!is_eligible(members_get(members, &c->self)) ||
+        members_feature_level(members) < FEATURE_BUS)
         return 0;
-    for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         if (m->state != MEMBER_STATE_ALIVE || !is_eligible(m))
             continue;
         if (!n++ && !ulid_equal(&m->id, &c->self))
@@ -36,10 +37,10 @@ static uint32_t count_hosts(const struct context *c)
 /* Includes the listeners that dead hosts request, so that a host failure closes none. */
 static unsigned wanted_variant(const struct context *c)
 {
-    const struct members *all = c->catalog.members;
-    unsigned ret = members_feature(all) < BUS_MONITOR_LEVEL ? BUS_OPEN_MONITOR : 0;
+    const struct members *members = c->catalog.members;
+    unsigned ret = members_feature_level(members) < BUS_MONITOR_LEVEL ? BUS_OPEN_MONITOR : 0;
 
-    for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         if (m->state != MEMBER_STATE_LEFT && m->row && is_eligible(m))
             ret |= bus_listeners_read(tags_value(m, bytes_str(BUS_LISTENERS_TAG)));
     }
@@ -74,36 +75,36 @@ static void start_bridge(struct bus_start *b, struct control *c, struct turn *t)
 {
     struct service_spec spec;
 
-    if (t->now_us < b->bridge_us ||
+    if (t->now_us < b->bridge_retry_us ||
         !replication_needs_service(&c->bridges.replication, &c->context, t))
         return;
-    b->bridge_us = t->now_us + BRIDGE_RETRY;
+    b->bridge_retry_us = t->now_us + BRIDGE_RETRY;
     bus_service_fill_bridge(&spec);
     apply_service(c, t, &spec);
 }
 
 void bus_start_tick(struct bus_start *b, struct control *c, struct turn *t)
 {
-    const struct context *x = &c->context;
-    uint32_t hosts = x->leaving || x->halting ? 0 : count_hosts(x);
+    const struct context *ctx = &c->context;
+    uint32_t hosts = ctx->leaving || ctx->halting ? 0 : count_hosts(ctx);
 
-    unsigned variant = hosts ? wanted_variant(x) : 0;
+    unsigned variant = hosts ? wanted_variant(ctx) : 0;
 
-    if (c->bridges.links && !x->leaving && !x->halting)
+    if (c->bridges.links && !ctx->leaving && !ctx->halting)
         start_bridge(b, c, t);
     if (hosts != b->hosts || variant != b->variant) {
         b->hosts = hosts;
         b->variant = variant;
-        b->since_us = t->now_us;
+        b->stable_since_us = t->now_us;
     }
-    if (!hosts || t->now_us - b->since_us < BUS_SETTLE)
+    if (!hosts || t->now_us - b->stable_since_us < BUS_STABLE_TIME)
         return;
-    const struct service *s = catalog_find(&x->catalog, bytes_str(BUS_SERVICE));
-    const struct service_spec *current = s ? service_spec(&x->catalog, s) : NULL;
+    const struct service *s = catalog_find(&ctx->catalog, bytes_str(BUS_SERVICE));
+    const struct service_spec *current = s ? service_spec(&ctx->catalog, s) : NULL;
 
     if (s && !is_other_variant(current, variant))
         return;
-    b->since_us = t->now_us; /* wait again, even if the apply fails */
+    b->stable_since_us = t->now_us; /* wait again, even if the apply fails */
     struct service_spec spec;
 
     bus_service_fill(&spec,

@@ -11,15 +11,15 @@
  */
 #include "core/state/turn.h"
 
-#define BUS_SETTLE (10 * KITH_SEC)
+#define BUS_STABLE_TIME (10 * KITH_SEC)
 
 struct control;
 
 struct bus_start { /* zero-initialize before use */
     uint32_t hosts;
     unsigned variant;
-    kith_time since_us;
-    kith_time bridge_us; /* BUS_BRIDGE is not applied again before this time */
+    kith_time stable_since_us;
+    kith_time bridge_retry_us; /* BUS_BRIDGE is not applied again before this time */
 };
 
 /* Call once a second. */

@@ -15,7 +15,7 @@ bool backup_has_directory(const struct service_spec *spec)
     bool mounted = false;
 
     if (!container->image.len)
-        return spec->data == DATA_KIND_STATE || spec_uses(spec, "data");
+        return spec->data == DATA_KIND_STATE || spec_uses_variable(spec, "data");
     for (uint32_t k = 0; k < container->volumes_n; k++)
         mounted = mounted || !container->volumes[k].host.len;
     for (uint32_t k = 0; k < container->mounts_n; k++)
@@ -23,7 +23,7 @@ bool backup_has_directory(const struct service_spec *spec)
     return mounted && spec->data == DATA_KIND_STATE;
 }
 
-uint32_t backup_volume_names(const struct service_spec *spec, struct bytes ret[BACKUP_PARTS_MAX])
+uint32_t backup_list_volumes(const struct service_spec *spec, struct bytes ret[BACKUP_PARTS_MAX])
 {
     uint32_t n = 0;
 
@@ -39,19 +39,20 @@ uint32_t backup_volume_names(const struct service_spec *spec, struct bytes ret[B
 }
 
 /* Omits the stack's prefix, so that a backup can be restored into the same service of another stack. */
-struct bytes backup_volume_part(const struct service_spec *spec, struct bytes volume,
-                                struct arena *mem)
+struct bytes backup_volume_dir_name(const struct service_spec *spec, struct bytes volume,
+                                    struct arena *mem)
 {
     struct bytes stack = spec->stack.name;
-    bool own = stack.len && volume.len > stack.len + 1 && bytes_starts(volume, stack) &&
-               volume.data[stack.len] == '_';
-    size_t skip = own ? stack.len + 1 : 0;
-    struct bytes scratch =
+    bool in_stack = stack.len && volume.len > stack.len + 1 && bytes_starts(volume, stack) &&
+                    volume.data[stack.len] == '_';
+    size_t skip = in_stack ? stack.len + 1 : 0;
+    struct bytes drill_prefix =
         restore_drill_origin(spec).len ? restore_drill_prefix(spec, mem) : (struct bytes){0};
 
-    if (scratch.len && volume.len > scratch.len && bytes_starts(volume, scratch))
-        return bytes_of(volume.data + scratch.len, volume.len - scratch.len);
-    return bytes_str(arena_printf(mem, "%s-" BYTES_FMT, stack.len && !own ? "external" : "volume",
+    if (drill_prefix.len && volume.len > drill_prefix.len && bytes_starts(volume, drill_prefix))
+        return bytes_of(volume.data + drill_prefix.len, volume.len - drill_prefix.len);
+    return bytes_str(arena_printf(mem, "%s-" BYTES_FMT,
+                                  stack.len && !in_stack ? "external" : "volume",
                                   BYTES_ARG(bytes_of(volume.data + skip, volume.len - skip))));
 }
 
@@ -85,9 +86,9 @@ struct backup_status_row backup_status_of(const struct state *state, const struc
     return (struct backup_status_row){0};
 }
 
-bool backup_request_of(struct backup_request_row *ret, const struct turn *t,
-                       const struct ulid *service, const struct slot *slot,
-                       const struct backup_status_row *status, struct arena *mem)
+bool backup_find_request(struct backup_request_row *ret, const struct turn *t,
+                         const struct ulid *service, const struct slot *slot,
+                         const struct backup_status_row *status, struct arena *mem)
 {
     return read_row(ret, &backup_request_row_struct, t->state,
                     backup_key(BACKUP_REQUEST, service, slot), mem) &&
@@ -110,8 +111,8 @@ static int64_t retry_ms(const struct backup_spec *backup, uint32_t failures)
     return wait_ms < backup->every_ms ? wait_ms : backup->every_ms;
 }
 
-bool backup_is_elsewhere(const struct service *s, const struct backup_spec *backup,
-                         const struct backup_status_row *status)
+bool backup_is_new_repository(const struct service *s, const struct backup_spec *backup,
+                              const struct backup_status_row *status)
 {
     struct arena mem = {0};
     uint64_t hash = hash64(backup_target_repository(backup->to, s->row.name, &mem));
@@ -131,7 +132,7 @@ int64_t backup_next_ms(const struct service *s, const struct backup_spec *backup
         return ulid_equal(&status->failed_version, &s->row.spec)
                    ? last_ms + retry_ms(backup, status->failures)
                    : now_ms;
-    return backup_is_elsewhere(s, backup, status) ? now_ms : last_ms + backup->every_ms;
+    return backup_is_new_repository(s, backup, status) ? now_ms : last_ms + backup->every_ms;
 }
 
 uint64_t backup_age_ms(const struct service *s, const struct backup_status_row *status,

@@ -11,10 +11,10 @@
 #include "core/wire/gen/backup.h"
 #include "lib/base/backup_target.h"
 
-#define BACKUP_PARTS_MAX (BACKUP_VOLUMES_MAX + 1)
-#define BACKUP_STATUS    's' /* the first byte of a row's key, like BACKUP_REQUEST */
-#define BACKUP_REQUEST   'r'
-#define BACKUP_ACCEPT_MS (60 * 1000) /* a request expires after this time */
+#define BACKUP_PARTS_MAX      (BACKUP_VOLUMES_MAX + 1)
+#define BACKUP_STATUS         's' /* the first byte of a row's key, like BACKUP_REQUEST */
+#define BACKUP_REQUEST        'r'
+#define BACKUP_REQUEST_TTL_MS (60 * 1000) /* a request expires after this time */
 /* A restore is cancelled if its host cannot reach the client's host for this long before the download completes. */
 #define BACKUP_CLIENT_TIMEOUT (10 * KITH_SEC)
 #define BACKUP_GRACE_MS       (5 * 60 * 1000)
@@ -23,11 +23,11 @@
 bool backup_has_directory(const struct service_spec *spec);
 
 /* Lists the distinct writable named volumes, at most BACKUP_PARTS_MAX. Returns their number. */
-uint32_t backup_volume_names(const struct service_spec *spec, struct bytes ret[BACKUP_PARTS_MAX]);
+uint32_t backup_list_volumes(const struct service_spec *spec, struct bytes ret[BACKUP_PARTS_MAX]);
 
 /* The name of a volume's directory in a snapshot. It borrows from `volume` and `mem`. */
-struct bytes backup_volume_part(const struct service_spec *spec, struct bytes volume,
-                                struct arena *mem);
+struct bytes backup_volume_dir_name(const struct service_spec *spec, struct bytes volume,
+                                    struct arena *mem);
 
 struct backup_key {
     uint8_t b[1 + sizeof(struct ulid) + SLOT_NODE_LEN];
@@ -41,17 +41,17 @@ struct backup_status_row backup_status_of(const struct state *state, const struc
                                           const struct slot *slot, struct arena *mem);
 /* Decodes the slot's pending request into `mem`. Returns false if there is none, it has expired, or `status` has
  * already accepted it. */
-bool backup_request_of(struct backup_request_row *ret, const struct turn *t,
-                       const struct ulid *service, const struct slot *slot,
-                       const struct backup_status_row *status, struct arena *mem);
+bool backup_find_request(struct backup_request_row *ret, const struct turn *t,
+                         const struct ulid *service, const struct slot *slot,
+                         const struct backup_status_row *status, struct arena *mem);
 
 /* Returns the repository for this current or previous service name, in `mem`. */
 struct backup_source backup_source_of(const struct backup_spec *backup, struct bytes service,
                                       struct arena *mem);
 
 /* Returns whether the service's current repository has no backup of this slot, as far as the cluster knows. */
-bool backup_is_elsewhere(const struct service *s, const struct backup_spec *backup,
-                         const struct backup_status_row *status);
+bool backup_is_new_repository(const struct service *s, const struct backup_spec *backup,
+                              const struct backup_status_row *status);
 /* When the next backup is due, by the wall clock. */
 int64_t backup_next_ms(const struct service *s, const struct backup_spec *backup,
                        const struct backup_status_row *status, int64_t now_ms);

@@ -46,10 +46,10 @@ static void service_rows_read(const struct state *state, const struct ulid *id, 
     struct realm realm;
 
     if (ret->decoded.desired == DESIRED_RUNNING &&
-        realm_rows_standby_service(state, ret->decoded.name, &realm, mem))
+        realm_is_standby_service(state, ret->decoded.name, &realm, mem))
         ret->decoded.desired = DESIRED_STOPPED;
     ret->in_effect = version_in_effect(state, id, &ret->decoded.spec);
-    ret->has_verdict = version_verdict(state, id, &ret->in_effect, &verdict, mem);
+    ret->has_verdict = version_read_verdict(state, id, &ret->in_effect, &verdict, mem);
     struct ulid key[2] = {*id, ret->in_effect};
 
     if (state_get_into(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &ret->spec))
@@ -63,7 +63,7 @@ static bool has_running_sibling(const struct instance *i)
 {
     const struct sorted_list *all = &i->service->instances;
     struct slot slot = instance_slot(i);
-    struct sorted_list_pos at = instances_of_slot(all, &slot);
+    struct sorted_list_pos at = instances_seek_slot(all, &slot);
     const struct instance *other;
 
     while ((other = sorted_list_at(all, at)) != NULL && instance_is_in_slot(other, &slot)) {
@@ -85,7 +85,7 @@ static void update_instance_counts(const struct instance *i, bool present)
 
     s->proven = present ? s->proven + proven : s->proven - proven;
     s->spare = present ? s->spare + spare : s->spare - spare;
-    slots_due_row(s->due, &slot);
+    slots_due_on_instance(s->due, &slot);
 }
 
 /* ---- the catalog ---- */
@@ -126,29 +126,29 @@ void catalog_touch(struct catalog *c, struct service *s)
     if (s->touched)
         return;
     s->touched = true;
-    sorted_list_insert(&c->touched, &by_id, sorted_list_from(&c->touched, &by_id, &s->id), s);
+    sorted_list_insert(&c->touched, &by_id, sorted_list_seek(&c->touched, &by_id, &s->id), s);
 }
 
 /* Like catalog_touch(), and marks all slots as due. */
 static void touch_all(struct catalog *c, struct service *s)
 {
-    slots_due_all(s->due, /* immediately= */ true);
+    slots_due_mark_all(s->due, /* immediately= */ true);
     catalog_touch(c, s);
 }
 
 static void clear_touched(struct catalog *c, struct service *s)
 {
     s->touched = false;
-    sorted_list_remove(&c->touched, &by_id, sorted_list_from(&c->touched, &by_id, &s->id));
+    sorted_list_remove(&c->touched, &by_id, sorted_list_seek(&c->touched, &by_id, &s->id));
 }
 
 struct service *catalog_pop_touched(struct catalog *c, const struct ulid *after)
 {
-    struct sorted_list_pos place = sorted_list_from(&c->touched, &by_id, after);
-    struct service *s = sorted_list_at(&c->touched, place);
+    struct sorted_list_pos pos = sorted_list_seek(&c->touched, &by_id, after);
+    struct service *s = sorted_list_at(&c->touched, pos);
 
     if (s && ulid_equal(&s->id, after))
-        s = sorted_list_at(&c->touched, sorted_list_next(&c->touched, place));
+        s = sorted_list_at(&c->touched, sorted_list_next(&c->touched, pos));
     if (s)
         clear_touched(c, s);
     return s;
@@ -182,13 +182,13 @@ static void placement_drop(struct catalog *c, struct service *s, struct placemen
 
 static void unindex_instance(struct catalog *c, const struct instance *i)
 {
-    struct sorted_list_pos place;
+    struct sorted_list_pos pos;
     const struct instance *found =
-        instances_find(&c->instances, instance_node(i), instance_id(i), &place);
+        instances_find(&c->instances, instance_node(i), instance_id(i), &pos);
 
     assert(found == i);
     (void)found;
-    sorted_list_remove(&c->instances, &instances_by_hash, place);
+    sorted_list_remove(&c->instances, &instances_by_hash, pos);
 }
 
 static void service_free(struct catalog *c, struct service *s)
@@ -203,12 +203,12 @@ static void service_free(struct catalog *c, struct service *s)
         instance_free(i);
     }
     sorted_list_deinit(&s->instances);
-    sorted_list_remove(&c->services, &by_id, sorted_list_from(&c->services, &by_id, &s->id));
+    sorted_list_remove(&c->services, &by_id, sorted_list_seek(&c->services, &by_id, &s->id));
     ulid_index_remove(&c->by_id, &s->id);
-    c->known -= s->known;
-    c->scaled -= s->scaled;
-    c->backed_up -= s->backed_up;
-    c->copied -= s->copied;
+    c->known_n -= s->known;
+    c->autoscaled_n -= s->autoscaled;
+    c->backed_up_n -= s->backed_up;
+    c->with_copies_n -= s->has_copies;
     if (s->touched)
         clear_touched(c, s);
     mentions_clear(c, s);
@@ -255,16 +255,16 @@ struct placement *catalog_placement(const struct service *s, const struct slot *
 struct instance *catalog_instance(const struct catalog *c, const struct ulid *node,
                                   const struct ulid *id)
 {
-    struct sorted_list_pos place;
+    struct sorted_list_pos pos;
 
-    return instances_find(&c->instances, node, id, &place);
+    return instances_find(&c->instances, node, id, &pos);
 }
 
 struct instance *catalog_instance_of(const struct catalog *c, const struct row *row)
 {
     struct ulid node, id;
 
-    return instance_key(row->key, &node, &id) ? catalog_instance(c, &node, &id) : NULL;
+    return instance_key_parse(row->key, &node, &id) ? catalog_instance(c, &node, &id) : NULL;
 }
 
 struct instance *catalog_placed_instance(const struct catalog *c, const struct placement *p)
@@ -281,7 +281,7 @@ static struct service *find_or_add_service(struct catalog *c, const struct ulid 
         return s;
     s = mem_alloc(sizeof(*s));
     s->id = *id;
-    sorted_list_insert(&c->services, &by_id, sorted_list_from(&c->services, &by_id, id), s);
+    sorted_list_insert(&c->services, &by_id, sorted_list_seek(&c->services, &by_id, id), s);
     ulid_index_add(&c->by_id, &s->id);
     return s;
 }
@@ -301,14 +301,14 @@ static void queue_lookup_update(const struct catalog *c, struct service *s)
         return;
     struct bytes previous = {0};
 
-    lookup_changes_service(c->lookups, s->row.name);
+    lookup_changes_add_name(c->lookups, s->row.name);
     while (names_next_of_renamed(c, &s->id, &previous))
-        lookup_changes_service(c->lookups, previous);
+        lookup_changes_add_name(c->lookups, previous);
     s->queued_round = round;
 }
 
 /* Call when a name refers to a different service, or to none. */
-static void name_owner_changed(struct catalog *c, struct bytes name)
+static void on_name_owner_changed(struct catalog *c, struct bytes name)
 {
     for (const struct mention *m = mentions_first(c, name); m; m = mentions_next(m)) {
         mentions_update_edges(c, m->service);
@@ -321,15 +321,15 @@ static void apply_name_row(struct catalog *c, const struct row *row)
 {
     c->placement_version++;
     names_apply_row(c, row);
-    lookup_changes_service(c->lookups, row->key);
-    name_owner_changed(c, row->key);
+    lookup_changes_add_name(c->lookups, row->key);
+    on_name_owner_changed(c, row->key);
 }
 
-static void hold_content(struct content **place, struct content *c)
+static void replace_content_ref(struct content **ref, struct content *c)
 {
-    struct content *previous = *place;
+    struct content *previous = *ref;
 
-    *place = c ? content_reference(c) : NULL;
+    *ref = c ? content_reference(c) : NULL;
     content_release(previous);
 }
 
@@ -341,29 +341,29 @@ static void apply_service_rows(struct catalog *c, struct service *s,
 
     s->has_count = rows->has_count;
     s->count = (struct service_count){rows->counts.count, rows->counts.every_host};
-    c->known += (uint32_t)rows->has_service - (uint32_t)s->known;
+    c->known_n += (uint32_t)rows->has_service - (uint32_t)s->known;
     s->known = rows->has_service;
     s->undecodable = rows->undecodable;
     s->row = rows->decoded;
     s->row.spec = rows->in_effect;
     s->has_verdict = rows->has_verdict;
     s->job = spec && spec->job.kind != JOB_KIND_NONE;
-    c->scaled += (uint32_t)(spec && spec->scale.max) - (uint32_t)s->scaled;
-    s->scaled = spec && spec->scale.max;
-    c->backed_up += (uint32_t)(spec && spec->backup) - (uint32_t)s->backed_up;
+    c->autoscaled_n += (uint32_t)(spec && spec->scale.max) - (uint32_t)s->autoscaled;
+    s->autoscaled = spec && spec->scale.max;
+    c->backed_up_n += (uint32_t)(spec && spec->backup) - (uint32_t)s->backed_up;
     s->backed_up = spec && spec->backup;
-    c->copied += (uint32_t)(spec && spec->copies) - (uint32_t)s->copied;
-    s->copied = spec && spec->copies;
+    c->with_copies_n += (uint32_t)(spec && spec->copies) - (uint32_t)s->has_copies;
+    s->has_copies = spec && spec->copies;
     if (spec && spec->network.mode == NETWORK_MODE_PRIVATE)
         s->networked = c->networked = true;
     s->queued_round = 0; /* its name may have changed */
     s->spec_count =
         spec ? (struct service_count){spec->count, spec->every_host} : (struct service_count){0};
     specs_forget(c->specs, s->contents[1]);
-    hold_content(&s->contents[0], s->known ? content_of(&rows->service) : NULL);
-    hold_content(&s->contents[1], spec ? content_of(&rows->spec) : NULL);
+    replace_content_ref(&s->contents[0], s->known ? content_of(&rows->service) : NULL);
+    replace_content_ref(&s->contents[1], spec ? content_of(&rows->spec) : NULL);
     if (s->known)
-        mentions_set(s, spec);
+        mentions_build(s, spec);
     ingress_claims_set(c, s, s->row.desired == DESIRED_REMOVED ? NULL : spec);
 }
 
@@ -379,7 +379,7 @@ static void reload_service(struct catalog *c, const struct state *state, const s
     arena_reset(&c->scratch);
     service_rows_read(state, id, &c->scratch, &rows);
     apply_service_rows(c, s, &rows);
-    mentions_put(c, s);
+    mentions_index(c, s);
     mentions_update_edges(c, s);
     touch_all(c, s);
     queue_lookup_update(c, s);
@@ -392,7 +392,7 @@ static void apply_placement_row(struct catalog *c, const struct row *row)
     struct ulid id;
     struct slot slot;
 
-    if (!placement_key(row->key, &id, &slot))
+    if (!placement_key_parse(row->key, &id, &slot))
         return;
     struct service *s = find_or_add_service(c, &id);
 
@@ -410,7 +410,7 @@ static void apply_placement_row(struct catalog *c, const struct row *row)
         if (is_here(c, p))
             TREE_INSERT(here_tree, &c->here, p);
     }
-    slots_due_placed(s->due, &slot);
+    slots_due_on_placement(s->due, &slot);
     catalog_touch(c, s);
     queue_lookup_update(c, s);
     drop_if_empty(c, s);
@@ -431,10 +431,10 @@ static void remove_instance(struct catalog *c, struct instance *i, kith_time now
 static void insert_instance(struct catalog *c, struct instance *i, kith_time healthy_changed_us)
 {
     struct sorted_list *all = &i->service->instances;
-    struct sorted_list_pos place;
+    struct sorted_list_pos pos;
 
-    (void)instances_find(&c->instances, instance_node(i), instance_id(i), &place);
-    sorted_list_insert(&c->instances, &instances_by_hash, place, i);
+    (void)instances_find(&c->instances, instance_node(i), instance_id(i), &pos);
+    sorted_list_insert(&c->instances, &instances_by_hash, pos, i);
     sorted_list_insert(all, &instances_by_slot, instances_position(all, i), i);
     update_instance_counts(i, /* present= */ true);
     i->service->healthy_changed_us = healthy_changed_us;
@@ -447,7 +447,7 @@ static void apply_instance_row(struct catalog *c, const struct row *row, kith_ti
     struct ulid node, id, service;
     kith_time changed_us = 0;
 
-    if (!instance_key(row->key, &node, &id))
+    if (!instance_key_parse(row->key, &node, &id))
         return;
     old = catalog_instance(c, &node, &id);
     c->previous_state = old ? (int)old->state : CATALOG_UNKNOWN;
@@ -510,8 +510,8 @@ void catalog_apply_row(struct catalog *c, const struct state *state, const struc
         return;
     default:
         if (row->table == TABLE_ID_LEASE)
-            c->last_row_irrelevant = leases_row(&c->leases, &c->self, row, now_us);
-        voters_row(&c->voters, row);
+            c->last_row_irrelevant = leases_on_row(&c->leases, &c->self, row, now_us);
+        voters_on_row(&c->voters, row);
     }
 }
 
@@ -553,13 +553,13 @@ void catalog_reset_coordinators(struct catalog *c)
     SERVICES_FOREACH(s, c)
     {
         s->coordinates = 0;
-        slots_due_all(s->due, /* immediately= */ false);
+        slots_due_mark_all(s->due, /* immediately= */ false);
         catalog_touch(c, s);
     }
 }
 
-void catalog_member_changed(struct catalog *c, const struct state *state, const struct ulid *node,
-                            kith_time now_us)
+void catalog_on_member_changed(struct catalog *c, const struct state *state,
+                               const struct ulid *node, kith_time now_us)
 {
     const struct row *row = state_first(state, TABLE_ID_INSTANCE, ulid_bytes(node));
 

@@ -61,9 +61,9 @@ struct service {
     bool has_count : 1;    /* has a count row */
     bool has_verdict : 1;  /* the version in effect has a verdict (version_check.h) */
     bool job : 1;          /* is a job (runs.h) */
-    bool scaled : 1;       /* has `scale:` */
+    bool autoscaled : 1;   /* has `scale:` */
     bool backed_up : 1;    /* has `backup:` */
-    bool copied : 1;       /* has `data: {copies: N}` */
+    bool has_copies : 1;   /* has `data: {copies: N}` */
     bool networked : 1;    /* has or had a private network; control/network clears the flag */
     bool touched : 1;      /* changed since place.h last examined it */
     uint8_t coordinates;   /* caches whether this peer is its coordinator (place.h); 0 if unknown */
@@ -103,9 +103,10 @@ struct catalog {
     struct stalled_nodes stalled;
     struct sorted_list services; /* by id; see SERVICES_FOREACH */
     struct ulid_index by_id;
-    uint32_t known, scaled, backed_up, copied; /* number of services with each flag */
-    bool networked;                            /* some service may have the `networked` flag */
-    struct sorted_list touched;                /* services, by id */
+    uint32_t known_n, autoscaled_n, backed_up_n,
+        with_copies_n;          /* number of services with each flag */
+    bool networked;             /* some service may have the `networked` flag */
+    struct sorted_list touched; /* services, by id */
     struct sorted_list names;   /* contents of the name rows, sorted by name; see NAMES_FOREACH */
     struct sorted_list renamed; /* the names of services that were renamed */
     struct mention_tree mentions, rules;
@@ -127,7 +128,7 @@ struct catalog {
     const struct instance *last_instance;
     int previous_state;
     bool last_row_local; /* the last row concerned a slot that this host has, had or will have */
-    bool last_row_irrelevant; /* the last row affects no decision; see leases_row() */
+    bool last_row_irrelevant; /* the last row affects no decision; see leases_on_row() */
 };
 #define CATALOG_UNKNOWN (-1)
 
@@ -152,7 +153,7 @@ static inline struct instance *service_first_instance(const struct service *s)
 }
 
 /* Returns the first placement, for iterating over placement_tree. */
-static inline struct placement *service_placements(const struct service *s)
+static inline struct placement *service_first_placement(const struct service *s)
 {
     return TREE_FIRST(placement_tree, (struct placement_tree *)(uintptr_t)&s->placements);
 }
@@ -181,14 +182,14 @@ void catalog_set_lingering(struct catalog *c, const struct ulid *node, const str
 /* Call when the coordinators of services may have changed. */
 void catalog_reset_coordinators(struct catalog *c);
 /* Call when a member's state has changed, which determines whether its instances count. */
-void catalog_member_changed(struct catalog *c, const struct state *state, const struct ulid *node,
-                            kith_time now_us);
+void catalog_on_member_changed(struct catalog *c, const struct state *state,
+                               const struct ulid *node, kith_time now_us);
 
 struct service *catalog_get(const struct catalog *c, const struct ulid *id); /* `known` or not */
 /* Returns the `known` service that owns this current or previous name (references.h), or NULL. */
 struct service *catalog_find(const struct catalog *c, struct bytes name);
 /* Like catalog_find(), but only by the current name. */
-struct service *catalog_named(const struct catalog *c, struct bytes name);
+struct service *catalog_find_current(const struct catalog *c, struct bytes name);
 /* Resolves user input: like catalog_find(), or by service id. */
 struct service *catalog_resolve(const struct catalog *c, struct bytes word);
 struct placement *catalog_placement(const struct service *s, const struct slot *slot);

@@ -55,7 +55,7 @@ struct ulid certificate_id(struct bytes name)
 
     keys_mac(&hash, /* secret= */ (struct bytes){0}, "kith certificate", name);
     memcpy(id.b, hash.b, sizeof(id.b));
-    id.b[0] = CERTIFICATE_ID_MARK;
+    id.b[0] = CERTIFICATE_ID_PREFIX;
     return id;
 }
 
@@ -104,14 +104,14 @@ static bool has_valid_labels(struct bytes name)
 }
 
 /* No top-level domain starts with a digit. */
-static bool is_address(struct bytes name)
+static bool is_ip_address(struct bytes name)
 {
     while (ingress_name_parent(name).len)
         name = ingress_name_parent(name);
     return ascii_is_digit(name.data[0]);
 }
 
-static bool is_private(struct bytes name)
+static bool has_private_tld(struct bytes name)
 {
     static const char *const domains[] = {"arpa",    "corp", "example", "home",      "internal",
                                           "invalid", "lan",  "local",   "localhost", "test"};
@@ -125,7 +125,7 @@ static bool is_private(struct bytes name)
 
 static const char *why_not_issued(struct bytes name, const struct https_settings *s)
 {
-    if (is_address(name))
+    if (is_ip_address(name))
         return "Kith orders no certificate for an IP address: use a DNS name, or your own certificate";
     if (!ingress_name_parent(name).len)
         return "no CA issues for a name without a dot: use a full DNS name, or your own certificate";
@@ -135,7 +135,7 @@ static const char *why_not_issued(struct bytes name, const struct https_settings
         return "lego orders only names of up to 64 characters: use a wildcard, or your own certificate";
     if (!s->account)
         return "automatic HTTPS is off: run " HTTPS_ENABLE_HINT;
-    if (bytes_equal_str(s->directory, HTTPS_DIRECTORY) && is_private(name))
+    if (bytes_equal_str(s->directory, HTTPS_DIRECTORY) && has_private_tld(name))
         return "Let's Encrypt does not issue for this top-level domain: use a public name, a private CA, or your own certificate";
     return NULL;
 }
@@ -226,7 +226,7 @@ struct site_certificate *certificates_find(struct certificates *all, const struc
 
 /* ---- served certificates ---- */
 
-bool certificate_is_ordered(const struct site_certificate *cert)
+bool certificate_uses_acme(const struct site_certificate *cert)
 {
     return cert->source == CERTIFICATE_HTTP || cert->source == CERTIFICATE_DNS;
 }
@@ -254,8 +254,8 @@ static void update_worst_age(struct certificate_age *worst, const struct certifi
     worst->used_permille = used > worst->used_permille ? used : worst->used_permille;
 }
 
-bool certificate_age_of(struct certificate_age *ret, const struct catalog *c,
-                        const struct state *state, const struct service *s, int64_t now_ms)
+bool certificate_find_worst_age(struct certificate_age *ret, const struct catalog *c,
+                                const struct state *state, const struct service *s, int64_t now_ms)
 {
     const struct service_spec *spec = service_spec(c, s);
     struct arena mem = {0};

@@ -13,7 +13,7 @@
 #define HTTPS_DIRECTORY   "https://acme-v02.api.letsencrypt.org/directory"
 #define HTTPS_ENABLE_HINT "`kith certs enable EMAIL --accept-terms`"
 /* The first byte of a certificate id. No real ULID has such a timestamp, so the id can be a key of table lease. */
-#define CERTIFICATE_ID_MARK 0xfe
+#define CERTIFICATE_ID_PREFIX 0xfe
 
 enum certificate_source {
     CERTIFICATE_NONE,
@@ -60,7 +60,7 @@ struct ulid certificate_id(struct bytes name);
 struct certificate_row certificate_row_get(const struct state *state, const struct ulid *id,
                                            struct arena *mem);
 
-bool certificate_is_ordered(const struct site_certificate *cert);
+bool certificate_uses_acme(const struct site_certificate *cert);
 /* Returns whether the ingress serves the stored certificate. An expired one is served while a successor is wanted,
  * because falling back to HTTP would hide the failure. */
 bool certificate_is_served(const struct site_certificate *cert, int64_t now_ms);
@@ -71,7 +71,7 @@ struct certificate_age {
 };
 
 /* Finds the worst values among a service's served certificates. Returns false if it has none. */
-bool certificate_age_of(struct certificate_age *ret, const struct catalog *c,
-                        const struct state *state, const struct service *s, int64_t now_ms);
+bool certificate_find_worst_age(struct certificate_age *ret, const struct catalog *c,
+                                const struct state *state, const struct service *s, int64_t now_ms);
 
 #endif

@@ -72,8 +72,8 @@ bool copy_is_in_history(const struct volume *v, const struct copy_snapshot *snap
             ulid_is_zero(&snapshot->move));
 }
 
-struct copy_row copy_row_for(const struct state *state, const struct ulid *node,
-                             const struct volume *v, struct arena *mem)
+struct copy_row copy_row_clamped(const struct state *state, const struct ulid *node,
+                                 const struct volume *v, struct arena *mem)
 {
     struct copy_row row = copy_row_of(state, node, &v->pool.set, mem);
     int64_t began_ms = ulid_ms(&v->pool.generation);
@@ -112,7 +112,8 @@ uint64_t copy_age_ms(const struct copy_snapshot *snapshot, int64_t now_ms)
 
 bool copy_is_behind(const struct copies_spec *policy, uint64_t age_ms)
 {
-    return age_ms > policy->max_loss_ms || age_ms > 2 * (uint64_t)policy->every_ms + COPIES_LATE_MS;
+    return age_ms > policy->max_loss_ms ||
+           age_ms > 2 * (uint64_t)policy->every_ms + COPIES_GRACE_MS;
 }
 
 struct copies_spec copy_policy_of(const struct catalog *c, const struct volume_group *group)

@@ -14,8 +14,8 @@
 #include "core/wire/gen/copy.h"
 
 #define COPIES_VOLUMES_MAX 100u  /* per cluster; they need more space in the table of volumes */
-#define COPIES_LATE_MS     30000 /* a copy is behind after twice `every` plus this time */
-#define COPY_VOTERS        3     /* minimum for automatic failover */
+#define COPIES_GRACE_MS    30000 /* a copy is behind after twice `every` plus this time */
+#define COPY_VOTERS_MIN    3     /* minimum for automatic failover */
 
 struct observed_lease;
 
@@ -45,8 +45,8 @@ bool copy_is_complete(const struct volumes *all, const struct volume *first,
  * long after a failover. */
 bool copy_is_in_history(const struct volume *v, const struct copy_snapshot *snapshot);
 /* Like copy_row_of(), but caps the time of a snapshot outside that history at the start of the current generation. */
-struct copy_row copy_row_for(const struct state *state, const struct ulid *node,
-                             const struct volume *v, struct arena *mem);
+struct copy_row copy_row_clamped(const struct state *state, const struct ulid *node,
+                                 const struct volume *v, struct arena *mem);
 /* Returns whether the snapshot predates the last restore. `home` is the row of the set's home. */
 static inline bool copy_is_before_restore(const struct copy_row *home,
                                           const struct copy_snapshot *snapshot)

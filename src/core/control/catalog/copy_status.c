@@ -14,7 +14,7 @@ bool copy_status_can_serve(const struct catalog *c, const struct turn *t, const 
     /* A host that is listed as a leftover is about to delete its link to the volume. */
     for (uint32_t k = 0; k < c->volumes.count; k++)
         can &= !copy_set_has(v, &c->volumes.items[k]) ||
-               !volume_is_left_on(&c->volumes.items[k], node);
+               !volume_has_leftover_on(&c->volumes.items[k], node);
     arena_deinit(&mem);
     return can;
 }
@@ -32,8 +32,8 @@ static bool is_newer(const struct volume *v, const struct copy_snapshot *a,
             ulid_compare(&a->generation, &b->generation) > 0);
 }
 
-bool copy_status_best(const struct catalog *c, const struct turn *t, const struct volume *v,
-                      struct ulid *ret)
+bool copy_status_find_best(const struct catalog *c, const struct turn *t, const struct volume *v,
+                           struct ulid *ret)
 {
     struct copy_snapshot best = {0};
     struct arena mem = {0};
@@ -68,18 +68,18 @@ static const struct volume *find_uncopied_volume(const struct catalog *c, const 
 }
 
 /* Returns a deficiency of the copies themselves, which applies to automatic and manual failover alike, or NULL. */
-static const char *find_gap(const struct catalog *c, const struct turn *t, const struct volume *v,
-                            struct ulid *ret, struct arena *mem)
+static const char *find_copy_defect(const struct catalog *c, const struct turn *t,
+                                    const struct volume *v, struct ulid *ret, struct arena *mem)
 {
     const struct volume *uncopied = find_uncopied_volume(c, v, mem);
 
     if (uncopied)
         return arena_printf(mem, "the copies lack the volume " BYTES_FMT,
                             BYTES_ARG(uncopied->name));
-    if (!copy_status_best(c, t, v, ret))
+    if (!copy_status_find_best(c, t, v, ret))
         return v->pool.standbys_n ? "no live standby has a copy" : "no other host can be a standby";
-    struct copy_snapshot copy = copy_row_for(t->state, ret, v, mem).snapshot;
-    struct copy_row home = copy_row_for(t->state, &v->home, v, mem);
+    struct copy_snapshot copy = copy_row_clamped(t->state, ret, v, mem).snapshot;
+    struct copy_row home = copy_row_clamped(t->state, &v->home, v, mem);
     uint64_t age_ms = copy_age_ms(&copy, t->wall_us / KITH_MS);
 
     if (age_ms > v->pool.policy.max_loss_ms)
@@ -102,26 +102,26 @@ static bool is_needed(const struct catalog *c, const struct volume *v, struct ar
     bool needed = false;
 
     for (uint32_t k = 0; k < group.services_n; k++)
-        needed |= service_active(c, group.services[k]);
+        needed |= service_is_active(c, group.services[k]);
     return needed;
 }
 
-const char *copy_status_obstacle(const struct catalog *c, const struct turn *t,
-                                 const struct volume *v, struct ulid *ret, struct arena *mem)
+const char *copy_status_find_obstacle(const struct catalog *c, const struct turn *t,
+                                      const struct volume *v, struct ulid *ret, struct arena *mem)
 {
-    const char *gap = find_gap(c, t, v, ret, mem);
+    const char *defect = find_copy_defect(c, t, v, ret, mem);
 
     /* The home may have its last changes in a plain directory by now, which a later move would replace. */
-    for (uint32_t k = 0; !gap && k < c->volumes.count; k++) {
+    for (uint32_t k = 0; !defect && k < c->volumes.count; k++) {
         if (copy_set_has(v, &c->volumes.items[k]) &&
             c->volumes.items[k].state == VOLUME_STATE_SWITCHING)
-            gap = "a volume was leaving the pool";
+            defect = "a volume was leaving the pool";
     }
     if (v->pool.fencing != VOLUME_FENCING_ON && !v->pool.policy.manual &&
-        c->voters.n < COPY_VOTERS && copy_status_best(c, t, v, ret))
+        c->voters.n < COPY_VOTERS_MIN && copy_status_find_best(c, t, v, ret))
         return "it needs three voters";
-    if (gap || v->pool.fencing != VOLUME_FENCING_ON)
-        return gap ? gap : "its failover is manual";
+    if (defect || v->pool.fencing != VOLUME_FENCING_ON)
+        return defect ? defect : "its failover is manual";
     return is_needed(c, v, mem) ? NULL
                                 : "no running service needs it, and its host may have newer data";
 }
@@ -136,7 +136,7 @@ static void describe_hosts(struct volume_info *info, const struct catalog *c, co
     info->copies = copies;
     for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
         const struct ulid *node = &v->pool.standbys[k];
-        struct copy_row row = copy_row_for(t->state, node, v, mem);
+        struct copy_row row = copy_row_clamped(t->state, node, v, mem);
         bool has = copy_has_volume(&row.snapshot, &v->id);
 
         copies[info->copies_n++] =
@@ -178,8 +178,8 @@ static void describe_retained(struct volume_info *info, const struct catalog *c,
     info->aside_n = n;
 }
 
-static const char *find_weak_standby(const struct volume_info *info, const struct volume *v,
-                                     struct arena *mem)
+static const char *find_standby_problem(const struct volume_info *info, const struct volume *v,
+                                        struct arena *mem)
 {
     const char *why = "no other host can be a standby";
     uint32_t good = 0;
@@ -212,19 +212,20 @@ static const char *find_problem(const struct volume_info *info, const struct cat
     struct ulid best;
 
     if (!node_is_alive(c, &v->home)) {
-        why = copy_status_obstacle(c, t, v, &best, mem);
+        why = copy_status_find_obstacle(c, t, v, &best, mem);
         if (!why && !quorum_has_majority(quorum_of(c)))
             why = "there is no majority of the voters";
         if (!why)
             return arena_printf(mem, BYTES_FMT " takes over when the lease of its host has expired",
                                 BYTES_ARG(node_name(c, &best)));
         return arena_printf(mem, "no automatic failover: %s%s", why,
-                            copy_status_best(c, t, v, &best) ? "; see `kith volume promote`" : "");
+                            copy_status_find_best(c, t, v, &best) ? "; see `kith volume promote`"
+                                                                  : "");
     }
     if (error.len)
         return arena_printf(mem, BYTES_FMT ": " BYTES_FMT, BYTES_ARG(info->host), BYTES_ARG(error));
-    why = find_weak_standby(info, v, mem);
-    return why ? why : find_gap(c, t, v, &best, mem);
+    why = find_standby_problem(info, v, mem);
+    return why ? why : find_copy_defect(c, t, v, &best, mem);
 }
 
 void copy_status_describe(struct volume_info *info, const struct catalog *c, const struct turn *t,
@@ -250,5 +251,5 @@ void copy_status_describe(struct volume_info *info, const struct catalog *c, con
         problem = find_problem(info, c, t, v, mem);
     }
     if (problem)
-        info->problem = wire_text_make(mem, bytes_str(problem), VOLUME_INFO_PROBLEM_MAX);
+        info->problem = wire_text_sanitize(mem, bytes_str(problem), VOLUME_INFO_PROBLEM_MAX);
 }

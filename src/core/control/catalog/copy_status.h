@@ -10,12 +10,12 @@
 bool copy_status_can_serve(const struct catalog *c, const struct turn *t, const struct volume *v,
                            const struct ulid *node);
 /* Finds the standby with the newest copy among those that can serve. Returns false if there is none. */
-bool copy_status_best(const struct catalog *c, const struct turn *t, const struct volume *v,
-                      struct ulid *ret);
+bool copy_status_find_best(const struct catalog *c, const struct turn *t, const struct volume *v,
+                           struct ulid *ret);
 /* Returns why no standby would take over automatically if the home were down now, in `mem`. Returns NULL if *ret
  * would take over. */
-const char *copy_status_obstacle(const struct catalog *c, const struct turn *t,
-                                 const struct volume *v, struct ulid *ret, struct arena *mem);
+const char *copy_status_find_obstacle(const struct catalog *c, const struct turn *t,
+                                      const struct volume *v, struct ulid *ret, struct arena *mem);
 
 /* Fills in the copy-related fields of `info`, in `mem`. `wanted` is the number of copies that the group's services
  * request. */

@@ -3,7 +3,7 @@
 #include "core/flags/flag_check.h"
 #include "core/flags/flag_pack.h"
 
-#define MARK "\t" /* no service name starts with a tab */
+#define QUEUED_FLAG_PREFIX "\t" /* no service name starts with a tab */
 
 struct bytes flag_rows_key(struct bytes name, struct arena *mem)
 {
@@ -42,7 +42,7 @@ bool flag_rows_get(const struct state *state, struct bytes name, struct flag_sta
         flag_row_decode(&ret->row, arena_bytes(mem, row.value), mem, &err) ||
         flag_check(&ret->row.spec))
         return false;
-    if (flag_arms(&ret->row.spec) &&
+    if (flag_arm_count(&ret->row.spec) &&
         state_get_into(state, TABLE_ID_FLAG, flag_rows_canary_key(name, &ret->row.round, mem),
                        &row) &&
         flag_progress_decode(&ret->progress, arena_bytes(mem, row.value), mem, &err))
@@ -52,12 +52,12 @@ bool flag_rows_get(const struct state *state, struct bytes name, struct flag_sta
 
 void flag_rows_touch(struct lookup_changes *l, struct bytes name)
 {
-    struct buf marked = {0};
+    struct buf prefixed = {0};
 
-    buf_printf(&marked, MARK BYTES_FMT, BYTES_ARG(name));
+    buf_printf(&prefixed, QUEUED_FLAG_PREFIX BYTES_FMT, BYTES_ARG(name));
     if (flag_is_name(name))
-        lookup_changes_service(l, buf_bytes(&marked));
-    buf_deinit(&marked);
+        lookup_changes_add_name(l, buf_bytes(&prefixed));
+    buf_deinit(&prefixed);
 }
 
 void flag_rows_touch_all(struct lookup_changes *l, const struct state *state)
@@ -70,11 +70,11 @@ void flag_rows_touch_all(struct lookup_changes *l, const struct state *state)
 
 bool flag_rows_is_flag(struct bytes name)
 {
-    return bytes_starts(name, bytes_str(MARK));
+    return bytes_starts(name, bytes_str(QUEUED_FLAG_PREFIX));
 }
 
-void flag_rows_fill(const struct state *state, struct bytes host, struct lookup_service *ret,
-                    struct arena *mem)
+void flag_rows_fill_lookup(const struct state *state, struct bytes host, struct lookup_service *ret,
+                           struct arena *mem)
 {
     struct flag_state flag;
 

@@ -44,7 +44,7 @@ void flag_rows_touch_all(struct lookup_changes *l, const struct state *state);
 /* Returns whether a name queued in lookup_changes.h denotes a flag. */
 bool flag_rows_is_flag(struct bytes name);
 /* Builds the lookup entry of the flag whose queued name is in ret->name. `host` is this host's name. */
-void flag_rows_fill(const struct state *state, struct bytes host, struct lookup_service *ret,
-                    struct arena *mem);
+void flag_rows_fill_lookup(const struct state *state, struct bytes host, struct lookup_service *ret,
+                           struct arena *mem);
 
 #endif

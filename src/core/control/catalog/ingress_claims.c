@@ -51,7 +51,7 @@ struct ingress_route ingress_route_of(const struct service_spec *spec, uint32_t 
     while (path.len && path.data[path.len - 1] == '/')
         path.len--;
     return (struct ingress_route){
-        ingress_name_normal(ingress_names_get(&spec->mesh, index).host, mem), path};
+        ingress_name_normalize(ingress_names_get(&spec->mesh, index).host, mem), path};
 }
 
 bool ingress_route_equal(struct ingress_route a, struct ingress_route b)
@@ -131,7 +131,7 @@ const struct ingress_claim *ingress_claims_next_covered(const struct catalog *c,
 static void touch_services(const struct catalog *c, struct bytes name)
 {
     for (struct ingress_claim *at = first_claim_on(c, name); at; at = next_claim(c, at))
-        lookup_changes_service(c->lookups, at->service->row.name);
+        lookup_changes_add_name(c->lookups, at->service->row.name);
 }
 
 static void touch_name(const struct catalog *c, struct bytes name)
@@ -256,7 +256,7 @@ static bool shares_name(const struct ingress_claim *a, const struct ingress_clai
 }
 
 /* The first claim on the name, or on its wildcard if that is older. */
-static struct ingress_claim *oldest_for(const struct catalog *c, struct bytes name)
+static struct ingress_claim *find_oldest_claim(const struct catalog *c, struct bytes name)
 {
     struct bytes parent = ingress_name_parent(name);
     struct ingress_claim *exact = first_claim_on(c, name), *wildcard = NULL;
@@ -271,14 +271,15 @@ static struct ingress_claim *oldest_for(const struct catalog *c, struct bytes na
                : exact;
 }
 
-const struct ingress_claim *ingress_claims_held(const struct catalog *c, const struct service *s,
-                                                struct ingress_route route)
+const struct ingress_claim *ingress_claims_find_own(const struct catalog *c,
+                                                    const struct service *s,
+                                                    struct ingress_route route)
 {
     const struct ingress_claim *own;
 
     for (uint32_t i = 0; (own = claim_of(c, s, i)) != NULL; i++) {
         if (ingress_route_equal(own->route, route))
-            return shares_name(own, oldest_for(c, route.name)) ? own : NULL;
+            return shares_name(own, find_oldest_claim(c, route.name)) ? own : NULL;
     }
     return NULL;
 }
@@ -292,7 +293,7 @@ static bool path_covers(struct bytes path, struct bytes below)
 const struct ingress_claim *ingress_claims_owner(const struct catalog *c,
                                                  struct ingress_route route)
 {
-    struct ingress_claim *oldest = oldest_for(c, route.name);
+    struct ingress_claim *oldest = find_oldest_claim(c, route.name);
     const struct ingress_claim *longest = NULL;
 
     for (struct ingress_claim *at = oldest; shares_name(at, oldest); at = next_claim(c, at)) {
@@ -312,7 +313,7 @@ const struct ingress_claim *ingress_claims_winner(const struct catalog *c, const
 
     if (!own)
         return NULL;
-    if (!ingress_claims_held(c, s, own->route))
+    if (!ingress_claims_find_own(c, s, own->route))
         return ingress_claims_owner(c, own->route);
     const struct ingress_claim *best = first_claim_from(
         c, (struct ingress_claim){.route = own->route, .name_claim = own->name_claim});
@@ -324,7 +325,7 @@ const struct ingress_claim *ingress_claims_winner(const struct catalog *c, const
 
 const struct ingress_claim *ingress_claims_find_name(const struct catalog *c, struct bytes name)
 {
-    const struct ingress_claim *oldest = oldest_for(c, name);
+    const struct ingress_claim *oldest = find_oldest_claim(c, name);
 
     return oldest && bytes_equal(oldest->route.name, name) ? oldest : NULL;
 }
@@ -339,7 +340,7 @@ const struct ingress_claim *ingress_claims_next_name(const struct catalog *c,
             ? skip_to_next_name(c, cast_away_const(after), after->route.name)
             : skip_to_next_name(c, TREE_FIRST(route_tree, &c->ingress->routes), (struct bytes){0});
 
-    while (at && oldest_for(c, at->route.name) != at)
+    while (at && find_oldest_claim(c, at->route.name) != at)
         at = skip_to_next_name(c, at, at->route.name);
     return at;
 }

@@ -55,8 +55,9 @@ void ingress_claims_free(struct ingress_claims *all);
 /* The following functions return NULL if there is no such claim. Results are valid until a row of a service changes. */
 
 /* Returns the claim of `s` on this route, if it has the same `name_claim` as the name's owner. `s` may be NULL. */
-const struct ingress_claim *ingress_claims_held(const struct catalog *c, const struct service *s,
-                                                struct ingress_route route);
+const struct ingress_claim *ingress_claims_find_own(const struct catalog *c,
+                                                    const struct service *s,
+                                                    struct ingress_route route);
 /* Returns the claim that currently gets the route's requests or, if no path covers the route, the oldest claim on
  * its name. */
 const struct ingress_claim *ingress_claims_owner(const struct catalog *c,

@@ -23,7 +23,7 @@ struct slot slot_node(const struct ulid *node)
     return slot;
 }
 
-bool slot_from(struct slot *ret, struct bytes bytes)
+bool slot_parse(struct slot *ret, struct bytes bytes)
 {
     *ret = (struct slot){0};
     if (bytes.len != SLOT_ORDINAL_LEN && bytes.len != SLOT_NODE_LEN)
@@ -63,16 +63,16 @@ void slot_print(struct buf *out, const struct slot *slot)
     }
 }
 
-bool placement_key(struct bytes key, struct ulid *ret_service, struct slot *ret_slot)
+bool placement_key_parse(struct bytes key, struct ulid *ret_service, struct slot *ret_slot)
 {
     if (key.len <= sizeof(ret_service->b))
         return false;
     memcpy(ret_service->b, key.data, sizeof(ret_service->b));
-    return slot_from(ret_slot,
-                     bytes_of(key.data + sizeof(ret_service->b), key.len - sizeof(ret_service->b)));
+    return slot_parse(
+        ret_slot, bytes_of(key.data + sizeof(ret_service->b), key.len - sizeof(ret_service->b)));
 }
 
-bool instance_key(struct bytes key, struct ulid *ret_node, struct ulid *ret_id)
+bool instance_key_parse(struct bytes key, struct ulid *ret_node, struct ulid *ret_id)
 {
     if (key.len != sizeof(ret_node->b) + sizeof(ret_id->b))
         return false;
@@ -116,7 +116,7 @@ struct placement *placement_new(const struct row *row)
 {
     struct placement *p = mem_alloc(sizeof(*p));
 
-    if (!placement_key(row->key, &p->service, &p->slot) ||
+    if (!placement_key_parse(row->key, &p->service, &p->slot) ||
         !decode_exactly(&p->row, &placement_row_struct, row->value, &p->mem)) {
         placement_free(p);
         return NULL;
@@ -137,7 +137,7 @@ void placement_free(struct placement *p)
 }
 
 /* Enough bytes for the lists of a typical row: a few ports. */
-#define INSTANCE_LISTS 256
+#define INSTANCE_LIST_BYTES 256
 
 const struct ulid *instance_node(const struct instance *i)
 {
@@ -154,19 +154,19 @@ const struct ulid *instance_spec(const struct instance *i)
     static const struct ulid none;
     const uint8_t *value = content_value(i->content).data;
 
-    return i->spec_at ? (const struct ulid *)(const void *)(value + i->spec_at) : &none;
+    return i->spec_offset ? (const struct ulid *)(const void *)(value + i->spec_offset) : &none;
 }
 
 static struct bytes slot_view(const struct instance *i)
 {
-    return bytes_of(content_value(i->content).data + i->slot_at, i->slot_len);
+    return bytes_of(content_value(i->content).data + i->slot_offset, i->slot_len);
 }
 
 struct slot instance_slot(const struct instance *i)
 {
     struct slot slot;
 
-    (void)slot_from(&slot, slot_view(i));
+    (void)slot_parse(&slot, slot_view(i));
     return slot;
 }
 
@@ -191,20 +191,20 @@ const struct sorted_list_ops instances_by_slot = {.compare = compare_slots};
 struct sorted_list_pos instances_position(const struct sorted_list *all, const struct instance *i)
 {
     struct search_key wanted = {slot_view(i), instance_id(i)};
-    struct sorted_list_pos place = sorted_list_from(all, &instances_by_slot, &wanted);
+    struct sorted_list_pos pos = sorted_list_seek(all, &instances_by_slot, &wanted);
 
-    while (sorted_list_at(all, place) && sorted_list_at(all, place) != i &&
-           compare_slots(sorted_list_at(all, place), &wanted) == 0)
-        place = sorted_list_next(all, place);
-    return place;
+    while (sorted_list_at(all, pos) && sorted_list_at(all, pos) != i &&
+           compare_slots(sorted_list_at(all, pos), &wanted) == 0)
+        pos = sorted_list_next(all, pos);
+    return pos;
 }
 
-struct sorted_list_pos instances_of_slot(const struct sorted_list *all, const struct slot *slot)
+struct sorted_list_pos instances_seek_slot(const struct sorted_list *all, const struct slot *slot)
 {
     static const struct ulid before_all;
     struct search_key wanted = {slot_bytes(slot), &before_all};
 
-    return sorted_list_from(all, &instances_by_slot, &wanted);
+    return sorted_list_seek(all, &instances_by_slot, &wanted);
 }
 
 bool instance_is_in_slot(const struct instance *i, const struct slot *slot)
@@ -229,7 +229,7 @@ struct instance *instances_find(const struct sorted_list *all, const struct ulid
     uint64_t hash = content_key_hash(TABLE_ID_INSTANCE, bytes_str(STATE_NAMESPACE), key);
     struct instance *i;
 
-    *ret = sorted_list_from(all, &instances_by_hash, &hash);
+    *ret = sorted_list_seek(all, &instances_by_hash, &hash);
     for (; (i = sorted_list_at(all, *ret)) != NULL && key_hash(i) == hash;
          *ret = sorted_list_next(all, *ret)) {
         if (bytes_equal(content_key(i->content), key))
@@ -239,7 +239,7 @@ struct instance *instances_find(const struct sorted_list *all, const struct ulid
 }
 
 /* Returns the offset of these bytes in `value`, or value.len if they do not occur. */
-static size_t find_in(struct bytes value, const void *what, size_t len)
+static size_t find_offset(struct bytes value, const void *what, size_t len)
 {
     size_t at = 0;
 
@@ -249,7 +249,7 @@ static size_t find_in(struct bytes value, const void *what, size_t len)
 }
 
 /* Enough bytes for the lists of a typical row: a few ports. */
-#define INSTANCE_LISTS 256
+#define INSTANCE_LIST_BYTES 256
 
 struct instance *instance_new(const struct row *row, struct ulid *ret_service)
 {
@@ -260,10 +260,10 @@ struct instance *instance_new(const struct row *row, struct ulid *ret_service)
     struct slot slot;
     struct instance *i = NULL;
 
-    arena_reserve(&mem, INSTANCE_LISTS);
-    if (instance_key(row->key, &node, &id) &&
-        instance_row_decode(&value, row->value, &mem, &err) == 0 && slot_from(&slot, value.slot)) {
-        size_t spec_at = find_in(row->value, value.spec.b, sizeof(value.spec.b));
+    arena_reserve(&mem, INSTANCE_LIST_BYTES);
+    if (instance_key_parse(row->key, &node, &id) &&
+        instance_row_decode(&value, row->value, &mem, &err) == 0 && slot_parse(&slot, value.slot)) {
+        size_t spec_at = find_offset(row->value, value.spec.b, sizeof(value.spec.b));
         size_t slot_at = (size_t)(value.slot.data - row->value.data);
 
         if (spec_at <= UINT16_MAX && slot_at <= UINT16_MAX) { /* true for rows that kithd writes */
@@ -271,8 +271,8 @@ struct instance *instance_new(const struct row *row, struct ulid *ret_service)
 
             i = content_alloc_extra(c, sizeof(*i));
             i->content = c;
-            i->spec_at = spec_at < row->value.len ? (uint16_t)spec_at : 0;
-            i->slot_at = (uint16_t)slot_at;
+            i->spec_offset = spec_at < row->value.len ? (uint16_t)spec_at : 0;
+            i->slot_offset = (uint16_t)slot_at;
             i->slot_len = slot.len;
             i->ports_n = (uint8_t)value.ports_n;
             i->state = (uint8_t)value.state;

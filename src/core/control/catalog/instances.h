@@ -22,8 +22,8 @@ struct slot {
 
 struct slot slot_ordinal(uint32_t number);
 struct slot slot_node(const struct ulid *node);
-bool slot_from(struct slot *ret, struct bytes bytes); /* false if the length is invalid */
-struct bytes slot_bytes(const struct slot *slot);     /* borrowed */
+bool slot_parse(struct slot *ret, struct bytes bytes); /* false if the length is invalid */
+struct bytes slot_bytes(const struct slot *slot);      /* borrowed */
 int slot_compare(const struct slot *a, const struct slot *b);
 uint32_t slot_number(const struct slot *slot);             /* UINT32_MAX for a host slot */
 void slot_print(struct buf *out, const struct slot *slot); /* 0, 1, ... or the node's id */
@@ -48,7 +48,7 @@ struct instance {
     struct content *content; /* a reference to its row */
     struct service *service; /* the owner */
     /* Offsets in the row's value; spec_at is 0 if the row has no spec id. */
-    uint16_t spec_at, slot_at;
+    uint16_t spec_offset, slot_offset;
     uint8_t slot_len, ports_n;
     uint8_t state; /* an enum instance_state */
     /*
@@ -91,8 +91,8 @@ TREE_FUNCTIONS(placement_tree, placement, by_slot, placement_compare_slot)
 TREE_FUNCTIONS(here_tree, placement, by_service, placement_compare_here)
 
 /* Parse and build the keys of the two tables. Parsing returns false for a malformed key. */
-bool placement_key(struct bytes key, struct ulid *ret_service, struct slot *ret_slot);
-bool instance_key(struct bytes key, struct ulid *ret_node, struct ulid *ret_id);
+bool placement_key_parse(struct bytes key, struct ulid *ret_service, struct slot *ret_slot);
+bool instance_key_parse(struct bytes key, struct ulid *ret_node, struct ulid *ret_id);
 void placement_key_put(struct buf *out, const struct ulid *service, const struct slot *slot);
 void instance_key_put(struct buf *out, const struct ulid *node, const struct ulid *id);
 
@@ -115,7 +115,7 @@ const struct instance_row *instance_decode(const struct instance *i, struct aren
 extern const struct sorted_list_ops instances_by_slot, instances_by_hash;
 struct sorted_list_pos instances_position(const struct sorted_list *all, const struct instance *i);
 /* Returns the position of the slot's first instance, if it has one. */
-struct sorted_list_pos instances_of_slot(const struct sorted_list *all, const struct slot *slot);
+struct sorted_list_pos instances_seek_slot(const struct sorted_list *all, const struct slot *slot);
 bool instance_is_in_slot(const struct instance *i, const struct slot *slot);
 /* Returns NULL if there is no such instance. Sets *ret to its position or insertion point. */
 struct instance *instances_find(const struct sorted_list *all, const struct ulid *node,

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#define NAME_ID_MARK 0xff /* first byte of an id; no real ULID has such a timestamp */
+#define NAME_ID_PREFIX 0xff /* first byte of an id; no real ULID has such a timestamp */
 
 static void drop_lease(struct leases *l, struct observed_lease *lease)
 {
@@ -34,9 +34,10 @@ static bool is_renewed(const struct lease_row *before, const struct lease_row *n
            ulid_equal(&before->instance, &now->instance) && before->fence == now->fence;
 }
 
-bool leases_row(struct leases *l, const struct ulid *self, const struct row *row, kith_time now_us)
+bool leases_on_row(struct leases *l, const struct ulid *self, const struct row *row,
+                   kith_time now_us)
 {
-    struct observed_lease decoded = {.since_us = now_us}, *lease;
+    struct observed_lease decoded = {.first_seen_us = now_us}, *lease;
     bool remote_renewal = false;
     struct arena mem = {0};
     struct wire_error err;
@@ -60,7 +61,7 @@ bool leases_row(struct leases *l, const struct ulid *self, const struct row *row
         remote_renewal =
             is_renewed(&lease->row, &decoded.row) && !ulid_equal(&decoded.row.node, self);
         lease->row = decoded.row;
-        lease->since_us = now_us;
+        lease->first_seen_us = now_us;
         leases_expect_expiry(l, lease_expiry_us(lease));
     }
     arena_deinit(&mem);
@@ -70,7 +71,7 @@ bool leases_row(struct leases *l, const struct ulid *self, const struct row *row
 struct ulid leases_name_id(struct bytes name)
 {
     uint64_t halves[2] = {hash64(name), hash64_pair(name, bytes_str("lease"))};
-    struct ulid id = {.b = {NAME_ID_MARK}};
+    struct ulid id = {.b = {NAME_ID_PREFIX}};
 
     for (size_t i = 1; i < sizeof(id.b); i++)
         id.b[i] = (uint8_t)(halves[i / 8] >> (8 * (i % 8)));
@@ -79,7 +80,7 @@ struct ulid leases_name_id(struct bytes name)
 
 bool leases_is_name_id(const struct ulid *id)
 {
-    return id->b[0] == NAME_ID_MARK;
+    return id->b[0] == NAME_ID_PREFIX;
 }
 
 void leases_expect_expiry(struct leases *l, kith_time at_us)
@@ -98,7 +99,7 @@ const struct observed_lease *leases_find(const struct leases *l, const struct ul
 
 kith_time lease_expiry_us(const struct observed_lease *lease)
 {
-    kith_time lasts_us = lease && !lease->row.ended ? lease->row.lasts_ms * KITH_MS : 0;
+    kith_time term_us = lease && !lease->row.ended ? lease->row.lasts_ms * KITH_MS : 0;
 
-    return lasts_us ? lease->since_us + lasts_us + lasts_us / LEASE_DRIFT : 0;
+    return term_us ? lease->first_seen_us + term_us + term_us / LEASE_DRIFT : 0;
 }

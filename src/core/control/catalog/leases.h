@@ -19,7 +19,7 @@ struct observed_lease {
     struct ulid service;
     struct slot slot;
     struct lease_row row;
-    kith_time since_us;
+    kith_time first_seen_us;
 };
 
 static inline int observed_lease_compare(const struct observed_lease *a,
@@ -41,7 +41,8 @@ struct leases { /* zero-initialize before use */
 void leases_deinit(struct leases *l);
 /* Applies a row of table lease. Returns true if another host only renewed its lease. That needs no reaction: code
  * that waits for the expiry finds the new time when it wakes. */
-bool leases_row(struct leases *l, const struct ulid *self, const struct row *row, kith_time now_us);
+bool leases_on_row(struct leases *l, const struct ulid *self, const struct row *row,
+                   kith_time now_us);
 /* Returns the id that represents a service name in the table's keys. It never equals a service's id. */
 struct ulid leases_name_id(struct bytes name);
 bool leases_is_name_id(const struct ulid *id);

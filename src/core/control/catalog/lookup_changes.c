@@ -26,11 +26,11 @@ void lookup_changes_deinit(struct lookup_changes *l)
     lookup_changes_drop_member(l, m);
 }
 
-void lookup_changes_service(struct lookup_changes *l, struct bytes name)
+void lookup_changes_add_name(struct lookup_changes *l, struct bytes name)
 {
     struct changed_name key = {.name = name};
 
-    if (!l || !l->on || !name.len || TREE_FIND(changed_names, &l->names, &key))
+    if (!l || !l->enabled || !name.len || TREE_FIND(changed_names, &l->names, &key))
         return;
     struct changed_name *n = mem_alloc(sizeof(*n));
 
@@ -38,11 +38,11 @@ void lookup_changes_service(struct lookup_changes *l, struct bytes name)
     TREE_INSERT(changed_names, &l->names, n);
 }
 
-void lookup_changes_member(struct lookup_changes *l, const struct ulid *id)
+void lookup_changes_add_member(struct lookup_changes *l, const struct ulid *id)
 {
     struct changed_member key = {.id = *id};
 
-    if (!l->on || TREE_FIND(changed_members, &l->members, &key))
+    if (!l->enabled || TREE_FIND(changed_members, &l->members, &key))
         return;
     struct changed_member *m = mem_alloc(sizeof(*m));
 
@@ -50,7 +50,7 @@ void lookup_changes_member(struct lookup_changes *l, const struct ulid *id)
     TREE_INSERT(changed_members, &l->members, m);
 }
 
-bool lookup_changes_empty(const struct lookup_changes *l)
+bool lookup_changes_is_empty(const struct lookup_changes *l)
 {
     return TREE_EMPTY(&l->names) && TREE_EMPTY(&l->members);
 }

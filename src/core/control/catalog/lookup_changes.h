@@ -36,7 +36,7 @@ TREE_FUNCTIONS(changed_names, changed_name, by_name, changed_name_compare)
 TREE_FUNCTIONS(changed_members, changed_member, by_id, changed_member_compare)
 
 struct lookup_changes { /* all zeros is valid, and disabled */
-    bool on;            /* this host publishes lookups */
+    bool enabled;       /* this host publishes lookups */
     /* Incremented when names are published, so callers can queue a name once per round. */
     uint64_t round;
     struct changed_names names;
@@ -45,13 +45,13 @@ struct lookup_changes { /* all zeros is valid, and disabled */
 
 void lookup_changes_deinit(struct lookup_changes *l);
 /* Queues a current or previous service name as changed. `l` may be NULL. */
-void lookup_changes_service(struct lookup_changes *l, struct bytes name);
+void lookup_changes_add_name(struct lookup_changes *l, struct bytes name);
 /* Queues a member as changed. */
-void lookup_changes_member(struct lookup_changes *l, const struct ulid *id);
+void lookup_changes_add_member(struct lookup_changes *l, const struct ulid *id);
 
 /* Remove and free an entry after it has been published. */
 void lookup_changes_drop_name(struct lookup_changes *l, struct changed_name *n);
 void lookup_changes_drop_member(struct lookup_changes *l, struct changed_member *m);
-bool lookup_changes_empty(const struct lookup_changes *l);
+bool lookup_changes_is_empty(const struct lookup_changes *l);
 
 #endif

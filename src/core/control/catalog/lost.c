@@ -38,7 +38,7 @@ const struct lost_host *lost_find(const struct lost *l, const struct ulid *host)
     return k < l->hosts_n ? &l->hosts[k] : NULL;
 }
 
-static bool same_address(const struct member *a, const struct member *b)
+static bool has_same_address(const struct member *a, const struct member *b)
 {
     struct bytes uri = a && a->row ? member_uri_of_path(a, ADDR_ROLE_PROBE, 0) : (struct bytes){0};
 
@@ -54,7 +54,7 @@ static void mark_replaced_by(struct lost *l, const struct members *members, cons
         struct lost_host *h = &l->hosts[k];
 
         if (!h->replaced && !ulid_equal(&h->id, &m->id))
-            h->replaced = same_address(m, members_get(members, &h->id));
+            h->replaced = has_same_address(m, members_get(members, &h->id));
     }
 }
 
@@ -76,8 +76,8 @@ static bool is_lost(const struct member *m)
     return m && m->state == MEMBER_STATE_DEAD && !m->forgotten;
 }
 
-void lost_member(struct lost *l, const struct members *members, const struct ulid *node,
-                 kith_time now_us)
+void lost_on_member_changed(struct lost *l, const struct members *members, const struct ulid *node,
+                            kith_time now_us)
 {
     size_t k = host_index(l, node);
     bool is_down = is_lost(members_get(members, node));
@@ -97,7 +97,7 @@ void lost_member(struct lost *l, const struct members *members, const struct uli
     mark_replaced_by(l, members, members_get(members, node));
 }
 
-void lost_returned(struct lost *l, const struct ulid *node, kith_time now_us)
+void lost_on_host_returned(struct lost *l, const struct ulid *node, kith_time now_us)
 {
     l->returned = mem_grow(l->returned, l->returned_n + 1, sizeof(*l->returned));
     l->returned[l->returned_n++] =
@@ -154,17 +154,17 @@ static struct lost_probe *find_probe(struct lost *l, const struct ulid *node, ui
 
 static struct lost_probe *add_probe(struct lost *l, const struct ulid *node, uint16_t port)
 {
-    struct lost_probe *k = mem_alloc(sizeof(*k));
+    struct lost_probe *probe = mem_alloc(sizeof(*probe));
 
-    k->node = *node;
-    k->port = port;
-    TREE_INSERT(knock_tree, &l->probes, k);
+    probe->node = *node;
+    probe->port = port;
+    TREE_INSERT(knock_tree, &l->probes, probe);
     l->probes_n++;
-    return k;
+    return probe;
 }
 
 /* Parses the host and port of a URI such as tcp://10.0.0.1:5488 or ws://[::1]:80/x. Returns false if it has none. */
-static bool uri_port(struct bytes uri, struct bytes *ret_addr, uint16_t *ret_port)
+static bool parse_uri_address(struct bytes uri, struct bytes *ret_addr, uint16_t *ret_port)
 {
     const char *text = (const char *)uri.data, *end = text + uri.len;
     const char *addr = uri.len > 6 ? memchr(text, ':', uri.len) : NULL;
@@ -191,18 +191,18 @@ static bool uri_port(struct bytes uri, struct bytes *ret_addr, uint16_t *ret_por
     return true;
 }
 
-static void send_probe(struct lost *l, struct turn *t, struct lost_probe *k, struct bytes addr,
+static void send_probe(struct lost *l, struct turn *t, struct lost_probe *probe, struct bytes addr,
                        uint16_t port)
 {
-    k->number = ++l->last_number;
-    k->sent_us = t->now_us;
+    probe->id = ++l->last_probe_id;
+    probe->sent_us = t->now_us;
     effects_add(t->out, &(struct effect){
                             .kind = EFFECT_CHECK,
-                            .check = {.number = k->number,
+                            .check = {.number = probe->id,
                                       .kind = CHECK_KIND_TCP,
                                       .addr = addr,
                                       .port = port,
-                                      .timeout_ms = LOST_TIMEOUT / KITH_MS},
+                                      .timeout_ms = LOST_CONNECT_TIMEOUT / KITH_MS},
                         });
 }
 
@@ -210,43 +210,44 @@ enum port_reach lost_probe_port(struct lost *l, struct turn *t, const struct mem
                                 struct bytes addr, uint16_t port, kith_time *at_us)
 {
     const struct lost_host *entry = lost_find(l, &host->id);
-    struct lost_probe *k = find_probe(l, &host->id, port);
-    uint16_t at_port = port;
+    struct lost_probe *probe = find_probe(l, &host->id, port);
+    uint16_t target_port = port;
 
     if (entry && entry->replaced)
         return REACH_REFUSED;
-    if (port == 0 && !uri_port(member_uri(host, ADDR_ROLE_BULK), &addr, &at_port))
+    if (port == 0 && !parse_uri_address(member_uri(host, ADDR_ROLE_BULK), &addr, &target_port))
         return REACH_NO_RESPONSE;
-    if (!k && l->probes_n == LOST_PROBES_MAX)
+    if (!probe && l->probes_n == LOST_PROBES_MAX)
         return REACH_PENDING;
-    if (!k)
-        k = add_probe(l, &host->id, port);
-    k->queried_us = t->now_us;
-    if (!k->number && t->now_us >= k->sent_us + 2 * LOST_PROBE_INTERVAL)
-        k->result = REACH_PENDING; /* the result was not queried for a while, and is stale */
-    if (!k->number && (k->result == REACH_PENDING || t->now_us >= k->sent_us + LOST_PROBE_INTERVAL))
-        send_probe(l, t, k, addr, at_port);
+    if (!probe)
+        probe = add_probe(l, &host->id, port);
+    probe->queried_us = t->now_us;
+    if (!probe->id && t->now_us >= probe->sent_us + 2 * LOST_PROBE_INTERVAL)
+        probe->result = REACH_PENDING; /* the result was not queried for a while, and is stale */
+    if (!probe->id &&
+        (probe->result == REACH_PENDING || t->now_us >= probe->sent_us + LOST_PROBE_INTERVAL))
+        send_probe(l, t, probe, addr, target_port);
     /* If the daemon was too busy to deliver a result, treat the probe as unanswered. */
-    if (k->number && t->now_us >= k->sent_us + 2 * LOST_PROBE_INTERVAL) {
-        k->number = 0;
-        k->result = REACH_NO_RESPONSE;
+    if (probe->id && t->now_us >= probe->sent_us + 2 * LOST_PROBE_INTERVAL) {
+        probe->id = 0;
+        probe->result = REACH_NO_RESPONSE;
     }
-    *at_us = kith_time_min(*at_us, k->sent_us +
-                                       (k->number ? 2 * LOST_PROBE_INTERVAL : LOST_PROBE_INTERVAL));
-    return k->result;
+    *at_us = kith_time_min(*at_us, probe->sent_us +
+                                       (probe->id ? 2 * LOST_PROBE_INTERVAL : LOST_PROBE_INTERVAL));
+    return probe->result;
 }
 
-bool lost_accepts(const struct lost *l, const struct ulid *host, uint16_t port)
+bool lost_is_port_open(const struct lost *l, const struct ulid *host, uint16_t port)
 {
     struct lost_probe key = {.node = *host, .port = port};
-    const struct lost_probe *k =
+    const struct lost_probe *probe =
         TREE_FIND(knock_tree, (struct knock_tree *)(uintptr_t)&l->probes, &key);
     const struct lost_host *entry = lost_find(l, host);
 
-    return k && k->result == REACH_ACCEPTED && !(entry && entry->replaced);
+    return probe && probe->result == REACH_ACCEPTED && !(entry && entry->replaced);
 }
 
-bool lost_checked(struct lost *l, const struct event_checked *e, struct ulid *ret_changed)
+bool lost_on_probe_result(struct lost *l, const struct event_checked *e, struct ulid *ret_changed)
 {
     enum port_reach result = e->ok        ? REACH_ACCEPTED
                              : e->refused ? REACH_REFUSED
@@ -257,9 +258,9 @@ bool lost_checked(struct lost *l, const struct event_checked *e, struct ulid *re
     if (!ulid_is_zero(&e->instance))
         return false;
     TREE_FOREACH (k, knock_tree, &l->probes) {
-        if (k->number != e->number)
+        if (k->id != e->number)
             continue;
-        k->number = 0;
+        k->id = 0;
         if (k->result != result)
             *ret_changed = k->node;
         k->result = result;
@@ -282,13 +283,13 @@ void lost_expire_results(struct lost *l, kith_time now_us)
     }
 }
 
-bool lost_watch(struct lost *l, struct turn *t, const struct members *members, kith_time *at_us,
-                struct ulid *ret)
+bool lost_poll_changes(struct lost *l, struct turn *t, const struct members *members,
+                       kith_time *at_us, struct ulid *ret)
 {
     for (size_t k = 0; k < l->hosts_n; k++) {
         struct lost_host *h = &l->hosts[k];
         const struct member *m = members_get(members, &h->id);
-        kith_time fresh_until_us = h->lost_us + LOST_FRESH;
+        kith_time fresh_until_us = h->lost_us + LOST_FRESH_PERIOD;
 
         if (h->fresh && t->now_us >= fresh_until_us) {
             h->fresh = false;
@@ -344,7 +345,7 @@ bool lost_is_half_alive(struct lost *l, struct turn *t, const struct members *me
                         const struct ulid *host, kith_time *at_us)
 {
     const struct lost_host *entry = lost_find(l, host);
-    size_t alive = members_alive(members), silent = 0;
+    size_t alive = members_alive_count(members), silent = 0;
 
     if (entry && l->last_return_us > entry->lost_us &&
         t->now_us < l->last_return_us + LOST_HEAL_WINDOW) {

@@ -13,11 +13,11 @@
 #include "core/state/turn.h"
 #include "lib/base/tree.h"
 
-#define LOST_TIMEOUT        (500 * KITH_MS)
-#define LOST_PROBE_INTERVAL (1 * KITH_SEC)
-#define LOST_RESULT_TTL     (10 * KITH_SEC) /* a result that is not queried for this long is dropped */
-#define LOST_PROBES_MAX     4096u
-#define LOST_FRESH          (1 * KITH_SEC)
+#define LOST_CONNECT_TIMEOUT (500 * KITH_MS)
+#define LOST_PROBE_INTERVAL  (1 * KITH_SEC)
+#define LOST_RESULT_TTL      (10 * KITH_SEC) /* a result that is not queried for this long is dropped */
+#define LOST_PROBES_MAX      4096u
+#define LOST_FRESH_PERIOD    (1 * KITH_SEC)
 #define LOST_RETURN_GRACE                                                                          \
     (5 * KITH_SEC) /* how long a returned host's instances stay unconfirmed at most */
 /* When a partition heals, its hosts are expected to reappear within this time of each other. */
@@ -37,9 +37,9 @@ struct lost_host {
     struct ulid id;
     kith_time lost_us;
     bool silent;   /* its daemon announced a restart, but the whole host is unreachable */
-    bool fresh;    /* lost less than LOST_FRESH ago; its ports are still being probed */
+    bool fresh;    /* lost less than LOST_FRESH_PERIOD ago; its ports are still being probed */
     bool replaced; /* another member has its address, so responses are not from this host */
-    bool reported; /* lost_watch() has reported `replaced` */
+    bool reported; /* lost_poll_changes() has reported `replaced` */
 };
 
 /* The probe state of one port of one host. */
@@ -47,7 +47,7 @@ struct lost_probe {
     TREE_ENTRY(lost_probe) by_port;
     struct ulid node;
     uint16_t port;
-    uint64_t number; /* id of the probe in flight; 0 if none */
+    uint64_t id; /* id of the probe in flight; 0 if none */
     enum port_reach result;
     kith_time sent_us, queried_us;
 };
@@ -76,19 +76,19 @@ struct lost { /* zero-initialize before use */
     kith_time last_return_us; /* when a lost host last came back; 0 if never */
     struct knock_tree probes;
     uint32_t probes_n;
-    uint64_t last_number;
+    uint64_t last_probe_id;
 };
 
 void lost_deinit(struct lost *l);
 /* Call at start, once members are loaded. Dead members count as lost since they were declared dead. */
 void lost_start(struct lost *l, const struct members *members, const struct turn *t);
 /* Call when a member has changed. */
-void lost_member(struct lost *l, const struct members *members, const struct ulid *node,
-                 kith_time now_us);
+void lost_on_member_changed(struct lost *l, const struct members *members, const struct ulid *node,
+                            kith_time now_us);
 
-/* lost_returned() records that a lost host is back with a new daemon. lost_pop_returned() returns true for each host
- * *ret whose LOST_RETURN_GRACE has expired; call it until it returns false. */
-void lost_returned(struct lost *l, const struct ulid *node, kith_time now_us);
+/* lost_on_host_returned() records that a lost host is back with a new daemon. lost_pop_returned() returns true for
+ * each host *ret whose LOST_RETURN_GRACE has expired; call it until it returns false. */
+void lost_on_host_returned(struct lost *l, const struct ulid *node, kith_time now_us);
 bool lost_pop_returned(struct lost *l, kith_time now_us, kith_time *at_us, struct ulid *ret);
 
 /* Returns NULL if the host is not lost. */
@@ -96,13 +96,13 @@ const struct lost_host *lost_find(const struct lost *l, const struct ulid *host)
 
 /* Probes the hosts whose daemon is restarting. Returns true for each host *ret whose `silent`, `fresh` or `replaced`
  * flag has changed; call it until it returns false. */
-bool lost_watch(struct lost *l, struct turn *t, const struct members *members, kith_time *at_us,
-                struct ulid *ret);
-/* Return the flags as lost_watch() last updated them. */
+bool lost_poll_changes(struct lost *l, struct turn *t, const struct members *members,
+                       kith_time *at_us, struct ulid *ret);
+/* Return the flags as lost_poll_changes() last updated them. */
 bool lost_is_silent(const struct lost *l, const struct ulid *host);
 bool lost_is_fresh(const struct lost *l, const struct ulid *host);
 /* Returns whether the last probe of this port succeeded. */
-bool lost_accepts(const struct lost *l, const struct ulid *host, uint16_t port);
+bool lost_is_port_open(const struct lost *l, const struct ulid *host, uint16_t port);
 
 /* Returns the latest result for a port of a host, and starts a probe if one is due. Port 0 means the daemon's port.
  * Lowers *at_us to when the result may change. Beyond LOST_PROBES_MAX ports, new ones stay REACH_PENDING. */
@@ -110,7 +110,7 @@ enum port_reach lost_probe_port(struct lost *l, struct turn *t, const struct mem
                                 struct bytes addr, uint16_t port, kith_time *at_us);
 /* Applies a probe result. Returns false if the event belongs to a health check. Sets *ret_changed to the host whose
  * result changed, or to zero. */
-bool lost_checked(struct lost *l, const struct event_checked *e, struct ulid *ret_changed);
+bool lost_on_probe_result(struct lost *l, const struct event_checked *e, struct ulid *ret_changed);
 void lost_expire_results(struct lost *l, kith_time now_us); /* drops unused results */
 
 /* Counts the currently lost hosts that were lost after `since_us`. */

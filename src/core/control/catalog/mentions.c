@@ -16,7 +16,7 @@ static uint16_t mention_add(struct mention *list, uint16_t count, struct service
     return count + 1;
 }
 
-void mentions_set(struct service *s, const struct service_spec *spec)
+void mentions_build(struct service *s, const struct service_spec *spec)
 {
     uint32_t needs_n = spec ? spec->needs_n : 0, rules_n = spec ? spec->affinity_n : 0;
 
@@ -30,7 +30,7 @@ void mentions_set(struct service *s, const struct service_spec *spec)
             mention_add(&s->mentions[s->mentions_n], s->rules_n, s, spec->affinity[k].service);
 }
 
-void mentions_put(struct catalog *c, struct service *s)
+void mentions_index(struct catalog *c, struct service *s)
 {
     for (uint32_t k = 0; k < s->mentions_n; k++)
         TREE_INSERT(mention_tree, &c->mentions, &s->mentions[k]);
@@ -48,7 +48,7 @@ void mentions_clear(struct catalog *c, struct service *s)
 }
 
 /* A graph node stays while an edge leads to it, because a service's rows may arrive after its name, in any order. */
-static void drop_if_alone(struct catalog *c, const struct ulid *id, struct arena *mem)
+static void drop_node_if_unused(struct catalog *c, const struct ulid *id, struct arena *mem)
 {
     const struct service *s = catalog_get(c, id);
 
@@ -80,12 +80,12 @@ void mentions_update_edges(struct catalog *c, const struct service *s)
                                               .minor = spec.version.minor,
                                               .id = s->row.spec});
     for (size_t k = 0; k < before.count; k++)
-        drop_if_alone(c, &before.ids[k], &mem);
-    drop_if_alone(c, &s->id, &mem);
+        drop_node_if_unused(c, &before.ids[k], &mem);
+    drop_node_if_unused(c, &s->id, &mem);
     arena_deinit(&mem);
 }
 
-static const struct mention *first_in(const struct mention_tree *tree, struct bytes name)
+static const struct mention *find_first_mention(const struct mention_tree *tree, struct bytes name)
 {
     struct service before_all = {0}; /* the zero id sorts first */
     struct mention first = {.name = name, .service = &before_all};
@@ -97,27 +97,27 @@ static const struct mention *first_in(const struct mention_tree *tree, struct by
 
 const struct mention *mentions_first(const struct catalog *c, struct bytes name)
 {
-    return first_in(&c->mentions, name);
+    return find_first_mention(&c->mentions, name);
 }
 
 const struct mention *mentions_first_rule(const struct catalog *c, struct bytes name)
 {
-    return first_in(&c->rules, name);
+    return find_first_mention(&c->rules, name);
 }
 
-const struct mention *mentions_all_rules(const struct catalog *c)
+const struct mention *mentions_first_any_rule(const struct catalog *c)
 {
     return TREE_FIRST(mention_tree, (struct mention_tree *)(uintptr_t)&c->rules);
 }
 
-const struct mention *mentions_after(const struct mention *m)
+const struct mention *mentions_next_any(const struct mention *m)
 {
     return TREE_NEXT(mention_tree, NULL, (struct mention *)(uintptr_t)m);
 }
 
 const struct mention *mentions_next(const struct mention *m)
 {
-    const struct mention *next = mentions_after(m);
+    const struct mention *next = mentions_next_any(m);
 
     return next && bytes_equal(next->name, m->name) ? next : NULL;
 }

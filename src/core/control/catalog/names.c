@@ -13,7 +13,7 @@ static const struct sorted_list_ops by_name = {.compare = compare_name};
 
 /* Extracts the service id from a name row. This is a hot path, so the encoding that kithd writes is parsed without
  * the codec. */
-static bool read_name(struct bytes value, struct ulid *ret)
+static bool read_service_id(struct bytes value, struct ulid *ret)
 {
     static const uint8_t head[] = {0x81, 0x01, 0xc4, sizeof(ret->b)}; /* {1: 16 bytes} */
     struct name_row row;
@@ -36,10 +36,10 @@ static bool read_name(struct bytes value, struct ulid *ret)
 }
 
 /* Returns the name's row or NULL, and sets *ret to its position or insertion point. */
-static struct content *name_at(const struct sorted_list *names, struct bytes name,
-                               struct sorted_list_pos *ret)
+static struct content *find_name_row(const struct sorted_list *names, struct bytes name,
+                                     struct sorted_list_pos *ret)
 {
-    *ret = sorted_list_from(names, &by_name, &name);
+    *ret = sorted_list_seek(names, &by_name, &name);
     struct content *n = sorted_list_at(names, *ret);
 
     return n && bytes_equal(content_key(n), name) ? n : NULL;
@@ -47,30 +47,30 @@ static struct content *name_at(const struct sorted_list *names, struct bytes nam
 
 bool names_find(const struct sorted_list *names, struct bytes name, struct ulid *ret)
 {
-    struct sorted_list_pos place;
-    const struct content *n = name_at(names, name, &place);
+    struct sorted_list_pos pos;
+    const struct content *n = find_name_row(names, name, &pos);
 
-    return n && read_name(content_value(n), ret);
+    return n && read_service_id(content_value(n), ret);
 }
 
 static void update_list(struct sorted_list *names, const struct row *row, bool belongs)
 {
-    struct sorted_list_pos place;
-    struct content *previous = name_at(names, row->key, &place);
+    struct sorted_list_pos pos;
+    struct content *previous = find_name_row(names, row->key, &pos);
     struct ulid id;
 
     if (!belongs) {
         if (!previous)
             return;
-        sorted_list_remove(names, &by_name, place);
+        sorted_list_remove(names, &by_name, pos);
         content_release(previous);
-    } else if (read_name(row->value, &id)) {
+    } else if (read_service_id(row->value, &id)) {
         struct content *now = content_reference(content_of(row));
 
         if (previous)
-            sorted_list_replace(names, &by_name, place, now);
+            sorted_list_replace(names, &by_name, pos, now);
         else
-            sorted_list_insert(names, &by_name, place, now);
+            sorted_list_insert(names, &by_name, pos, now);
         content_release(previous);
     }
 }
@@ -104,9 +104,9 @@ bool names_next_of_renamed(const struct catalog *c, const struct ulid *service, 
 
     if (!all->count)
         return false;
-    for (struct sorted_list_pos place = sorted_list_from(all, &by_name, name);
-         (n = sorted_list_at(all, place)) != NULL; place = sorted_list_next(all, place)) {
-        if (!bytes_equal(content_key(n), *name) && read_name(content_value(n), &id) &&
+    for (struct sorted_list_pos pos = sorted_list_seek(all, &by_name, name);
+         (n = sorted_list_at(all, pos)) != NULL; pos = sorted_list_next(all, pos)) {
+        if (!bytes_equal(content_key(n), *name) && read_service_id(content_value(n), &id) &&
             ulid_equal(&id, service)) {
             *name = content_key(n);
             return true;
@@ -125,7 +125,7 @@ struct service *catalog_find(const struct catalog *c, struct bytes name)
     return s && s->known ? s : NULL;
 }
 
-struct service *catalog_named(const struct catalog *c, struct bytes name)
+struct service *catalog_find_current(const struct catalog *c, struct bytes name)
 {
     struct service *s = catalog_find(c, name);
 

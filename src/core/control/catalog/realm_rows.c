@@ -72,19 +72,19 @@ static bool find_standby(const struct state *state,
     return false;
 }
 
-bool realm_rows_standby_service(const struct state *state, struct bytes service, struct realm *ret,
-                                struct arena *mem)
+bool realm_is_standby_service(const struct state *state, struct bytes service, struct realm *ret,
+                              struct arena *mem)
 {
     return find_standby(state, realm_has_service, service, ret, mem);
 }
 
-bool realm_rows_standby_role(const struct state *state, struct bytes role, struct realm *ret,
-                             struct arena *mem)
+bool realm_is_standby_role(const struct state *state, struct bytes role, struct realm *ret,
+                           struct arena *mem)
 {
     return find_standby(state, realm_has_role, role, ret, mem);
 }
 
-uint64_t realm_rows_fence(const struct state *state, struct bytes service)
+uint64_t realm_fence_offset(const struct state *state, struct bytes service)
 {
     struct arena mem = {0};
     struct row row = {0};
@@ -108,8 +108,8 @@ static bool has_key_under(const struct realm_row *r, struct bytes tree)
     return i < r->keys_n;
 }
 
-bool realm_rows_standby_key(const struct state *state, struct bytes key, bool tree,
-                            struct realm *ret, struct arena *mem)
+bool realm_is_standby_key(const struct state *state, struct bytes key, bool tree, struct realm *ret,
+                          struct arena *mem)
 {
     struct row row = {0};
 

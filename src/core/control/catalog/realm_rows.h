@@ -34,15 +34,15 @@ bool realm_has_role(const struct realm_row *r, struct bytes role);
 /* Returns whether the realm's services run, and its keys are writable, in this cluster. */
 bool realm_is_active_here(const struct realm_row *r);
 /* Finds a realm that contains the service and is not active here. Returns false if there is none. */
-bool realm_rows_standby_service(const struct state *state, struct bytes service, struct realm *ret,
-                                struct arena *mem);
+bool realm_is_standby_service(const struct state *state, struct bytes service, struct realm *ret,
+                              struct arena *mem);
 /* The same for a role, which must then not be changed here. */
-bool realm_rows_standby_role(const struct state *state, struct bytes role, struct realm *ret,
-                             struct arena *mem);
+bool realm_is_standby_role(const struct state *state, struct bytes role, struct realm *ret,
+                           struct arena *mem);
 /* Returns the offset that is added to the service's fencing tokens. */
-uint64_t realm_rows_fence(const struct state *state, struct bytes service);
+uint64_t realm_fence_offset(const struct state *state, struct bytes service);
 /* Finds a realm that is not active here and contains the key or, with `tree`, any key with that prefix. */
-bool realm_rows_standby_key(const struct state *state, struct bytes key, bool tree,
-                            struct realm *ret, struct arena *mem);
+bool realm_is_standby_key(const struct state *state, struct bytes key, bool tree, struct realm *ret,
+                          struct arena *mem);
 
 #endif

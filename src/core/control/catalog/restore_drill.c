@@ -5,13 +5,13 @@
 
 #include <string.h>
 
-#define ORIGIN_KEY "kith.restore-drill"
-#define NAME_MARK  "-drill-"
-#define SHORTENED  60 /* minimum length of a name that stack_full_name() has shortened */
+#define ORIGIN_KEY         "kith.restore-drill"
+#define NAME_INFIX         "-drill-"
+#define SHORTENED_NAME_MIN 60 /* minimum length of a name that stack_full_name() has shortened */
 
 bool restore_drill_name_matches(struct bytes name, struct arena *mem)
 {
-    return name.len >= SHORTENED || strstr(arena_str(mem, name), NAME_MARK);
+    return name.len >= SHORTENED_NAME_MIN || strstr(arena_str(mem, name), NAME_INFIX);
 }
 
 struct bytes restore_drill_origin(const struct service_spec *spec)
@@ -59,9 +59,9 @@ static void set_mounts(struct service_spec *spec, const struct service_spec *sou
         struct mount_spec m = from->mounts[k];
 
         if (m.kind == MOUNT_KIND_VOLUME && is_backed_up(source, m.volume)) {
-            m.volume =
-                bytes_str(arena_printf(mem, "%s%s", arena_str(mem, restore_drill_prefix(spec, mem)),
-                                       arena_str(mem, backup_volume_part(source, m.volume, mem))));
+            m.volume = bytes_str(
+                arena_printf(mem, "%s%s", arena_str(mem, restore_drill_prefix(spec, mem)),
+                             arena_str(mem, backup_volume_dir_name(source, m.volume, mem))));
             m.must_exist = false;
             m.seed = (struct bytes){0};
         } else if (m.kind == MOUNT_KIND_VOLUME ||
@@ -100,7 +100,7 @@ static void set_names(struct service_spec *spec, const struct service_spec *sour
 {
     struct pair *origin = arena_alloc(mem, sizeof(*origin));
     struct bytes name = bytes_str(
-        arena_printf(mem, "%.48s" NAME_MARK "%02x%02x%02x",
+        arena_printf(mem, "%.48s" NAME_INFIX "%02x%02x%02x",
                      arena_str(mem, source->stack.name.len ? source->stack.service : source->name),
                      id->b[13], id->b[14], id->b[15]));
 
@@ -115,8 +115,8 @@ static void set_names(struct service_spec *spec, const struct service_spec *sour
     spec->name = stack_full_name(mem, spec->stack.name, spec->stack.service);
 }
 
-const char *restore_drill_spec(struct service_spec *ret, const struct service_spec *source,
-                               const struct ulid *id, struct arena *mem)
+const char *restore_drill_build_spec(struct service_spec *ret, const struct service_spec *source,
+                                     const struct ulid *id, struct arena *mem)
 {
     const struct container_spec *container = &source->container;
 

@@ -13,8 +13,8 @@
 /* Builds the scratch service's specification. Returns NULL, or why the service cannot be isolated. *ret borrows from
  * `source` and `mem`. Its name ends with a part of `id`, because the name of an earlier drill would bind it to data
  * that is being deleted. */
-const char *restore_drill_spec(struct service_spec *ret, const struct service_spec *source,
-                               const struct ulid *id, struct arena *mem);
+const char *restore_drill_build_spec(struct service_spec *ret, const struct service_spec *source,
+                                     const struct ulid *id, struct arena *mem);
 /* Returns false if no scratch service can have this name. */
 bool restore_drill_name_matches(struct bytes name, struct arena *mem);
 /* Returns the name of the service that `spec` tests; empty if it is not a scratch service. `spec` may be NULL. */

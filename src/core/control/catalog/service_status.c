@@ -51,13 +51,13 @@ static const struct placement *placement_of(const struct instance *i)
                : NULL;
 }
 
-bool instance_placed(const struct catalog *c, const struct instance *i)
+bool instance_is_placed(const struct catalog *c, const struct instance *i)
 {
     (void)c;
     return placement_of(i) != NULL;
 }
 
-bool instance_done(const struct instance *i)
+bool instance_is_done(const struct instance *i)
 {
     struct arena mem = {0};
     bool done = i->done && ulid_equal(instance_spec(i), &i->service->row.spec) &&
@@ -73,7 +73,7 @@ uint32_t service_count_done(const struct service *s, bool succeeded)
     uint32_t count = 0;
 
     INSTANCES_FOREACH (i, service_instances(s))
-        count += (succeeded ? i->succeeded : i->done) && placement_of(i) && instance_done(i);
+        count += (succeeded ? i->succeeded : i->done) && placement_of(i) && instance_is_done(i);
     return count;
 }
 
@@ -85,7 +85,7 @@ bool placement_is_responding(const struct catalog *c, const struct placement *p)
            host->incarnation == p->row.answers;
 }
 
-bool instance_healthy(const struct catalog *c, const struct instance *i)
+bool instance_is_healthy(const struct catalog *c, const struct instance *i)
 {
     const struct placement *p;
 
@@ -131,10 +131,10 @@ static bool ranks_before(const struct instance *a, const struct instance *b)
 
 /* Returns the slot's best instance among those that satisfy `matches`, or NULL. */
 static const struct instance *
-best_matching(const struct catalog *c, const struct service *s, const struct slot *slot,
-              bool (*matches)(const struct catalog *, const struct instance *))
+find_best_matching(const struct catalog *c, const struct service *s, const struct slot *slot,
+                   bool (*matches)(const struct catalog *, const struct instance *))
 {
-    struct sorted_list_pos at = instances_of_slot(service_instances(s), slot);
+    struct sorted_list_pos at = instances_seek_slot(service_instances(s), slot);
     const struct instance *i, *first = NULL;
 
     for (; (i = sorted_list_at(service_instances(s), at)) != NULL && instance_is_in_slot(i, slot);
@@ -153,12 +153,12 @@ static bool is_staying(const struct catalog *c, const struct instance *i)
 const struct instance *slot_best_instance(const struct catalog *c, const struct service *s,
                                           const struct slot *slot)
 {
-    return best_matching(c, s, slot, is_staying);
+    return find_best_matching(c, s, slot, is_staying);
 }
 
 static bool is_proven(const struct catalog *c, const struct instance *i)
 {
-    return !i->young && instance_healthy(c, i);
+    return !i->young && instance_is_healthy(c, i);
 }
 
 bool instance_is_serving(const struct catalog *c, const struct instance *i)
@@ -166,16 +166,16 @@ bool instance_is_serving(const struct catalog *c, const struct instance *i)
     struct slot slot = instance_slot(i);
     const struct placement *p = catalog_placement(i->service, &slot);
 
-    if (!instance_healthy(c, i) || !p || ulid_is_zero(&p->row.node))
+    if (!instance_is_healthy(c, i) || !p || ulid_is_zero(&p->row.node))
         return false;
     const struct instance *placed = catalog_placed_instance(c, p), *proven = NULL;
 
-    if (placed && instance_healthy(c, placed)) {
+    if (placed && instance_is_healthy(c, placed)) {
         if (placed->young)
-            proven = best_matching(c, i->service, &slot, is_proven);
+            proven = find_best_matching(c, i->service, &slot, is_proven);
         return i == (proven ? proven : placed);
     }
-    return best_matching(c, i->service, &slot, instance_healthy) == i;
+    return find_best_matching(c, i->service, &slot, instance_is_healthy) == i;
 }
 
 bool service_exists(const struct catalog *c, const struct service *s)
@@ -184,7 +184,7 @@ bool service_exists(const struct catalog *c, const struct service *s)
            !service_is_alias(c, s);
 }
 
-bool service_active(const struct catalog *c, const struct service *s)
+bool service_is_active(const struct catalog *c, const struct service *s)
 {
     return s->row.desired == DESIRED_RUNNING && service_exists(c, s);
 }
@@ -205,7 +205,7 @@ bool service_is_placed_on(const struct service *s, const struct ulid *node)
 {
     struct placement *p;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         if (ulid_equal(&p->row.node, node))
             return true;
@@ -213,18 +213,18 @@ bool service_is_placed_on(const struct service *s, const struct ulid *node)
     return false;
 }
 
-bool service_every_host(const struct service *s)
+bool service_is_per_host(const struct service *s)
 {
     return s->has_count ? s->count.every_host : s->spec_count.every_host;
 }
 
-uint32_t service_wanted(const struct catalog *c, const struct service *s)
+uint32_t service_wanted_count(const struct catalog *c, const struct service *s)
 {
     uint32_t alive = 0;
 
-    if (!service_active(c, s) || s->job)
+    if (!service_is_active(c, s) || s->job)
         return 0;
-    if (!service_every_host(s))
+    if (!service_is_per_host(s))
         return s->has_count ? s->count.count : s->spec_count.count;
     const struct service_spec *spec = service_spec(c, s);
 
@@ -235,11 +235,11 @@ uint32_t service_wanted(const struct catalog *c, const struct service *s)
 
 bool service_wants_slot(const struct catalog *c, const struct service *s, const struct slot *slot)
 {
-    if (!service_active(c, s) || s->job)
+    if (!service_is_active(c, s) || s->job)
         return false;
-    if (service_every_host(s))
+    if (service_is_per_host(s))
         return slot->len == SLOT_NODE_LEN;
-    return slot->len == SLOT_ORDINAL_LEN && slot_number(slot) < service_wanted(c, s);
+    return slot->len == SLOT_ORDINAL_LEN && slot_number(slot) < service_wanted_count(c, s);
 }
 
 static uint32_t count_matching(const struct catalog *c, const struct service *s,
@@ -253,17 +253,17 @@ static uint32_t count_matching(const struct catalog *c, const struct service *s,
     return count;
 }
 
-uint32_t service_healthy(const struct catalog *c, const struct service *s)
+uint32_t service_count_healthy(const struct catalog *c, const struct service *s)
 {
-    return count_matching(c, s, instance_healthy);
+    return count_matching(c, s, instance_is_healthy);
 }
 
-uint32_t service_serving(const struct catalog *c, const struct service *s)
+uint32_t service_count_serving(const struct catalog *c, const struct service *s)
 {
     return count_matching(c, s, instance_is_serving);
 }
 
-uint32_t service_running(const struct catalog *c, const struct service *s)
+uint32_t service_count_running(const struct catalog *c, const struct service *s)
 {
     return count_matching(c, s, instance_is_running);
 }
@@ -279,13 +279,13 @@ bool service_is_one_shot(const struct catalog *c, const struct service *s)
 
 bool service_must_keep_serving(const struct catalog *c, const struct service *s)
 {
-    bool scaled_to_zero = s->scaled && service_active(c, s) && !service_wanted(c, s);
+    bool scaled_to_zero = s->autoscaled && service_is_active(c, s) && !service_wanted_count(c, s);
 
     return !s->job && !scaled_to_zero && !service_is_one_shot(c, s) &&
            !service_count_done(s, /* succeeded= */ true);
 }
 
-bool service_succeeded(const struct service *s)
+bool service_has_succeeded(const struct service *s)
 {
     const struct instance *i;
     bool has = false;
@@ -295,18 +295,18 @@ bool service_succeeded(const struct service *s)
     return has;
 }
 
-bool service_ready(const struct catalog *c, const struct service *s, kith_time now_us,
-                   kith_time *ret_at_us)
+bool service_is_ready(const struct catalog *c, const struct service *s, kith_time now_us,
+                      kith_time *ret_at_us)
 {
     if (s->job)
-        return service_succeeded(s);
+        return service_has_succeeded(s);
     uint32_t serving = service_count_done(s, /* succeeded= */ true) +
-                       (service_is_one_shot(c, s) ? 0 : service_serving(c, s));
-    kith_time at_us = s->healthy_changed_us + SERVICE_SETTLE;
+                       (service_is_one_shot(c, s) ? 0 : service_count_serving(c, s));
+    kith_time at_us = s->healthy_changed_us + SERVICE_STABLE_TIME;
 
     if (!serving)
         return false;
-    if (serving >= service_wanted(c, s) || now_us >= at_us)
+    if (serving >= service_wanted_count(c, s) || now_us >= at_us)
         return true;
     if (ret_at_us)
         *ret_at_us = kith_time_min(*ret_at_us, at_us);
@@ -318,7 +318,7 @@ bool service_needs(const struct catalog *c, const struct service *from, const st
     return graph_edge_state(c->graph, &from->id, &to->id) == 0;
 }
 
-struct ulid service_applied(const struct service *s)
+struct ulid service_applied_version(const struct service *s)
 {
     struct service_row row;
 

@@ -4,11 +4,11 @@
 
 #include <string.h>
 
-#define WORD 64u
+#define WORD_BITS 64u
 
 static size_t word_count(uint32_t n)
 {
-    return ((size_t)n + WORD - 1) / WORD;
+    return ((size_t)n + WORD_BITS - 1) / WORD_BITS;
 }
 
 struct slots_due *slots_due_new(void)
@@ -30,10 +30,10 @@ void slots_due_free(struct slots_due *d)
 
 static void set_bit(uint64_t *bits, uint32_t slot)
 {
-    bits[slot / WORD] |= UINT64_C(1) << slot % WORD;
+    bits[slot / WORD_BITS] |= UINT64_C(1) << slot % WORD_BITS;
 }
 
-void slots_due_row(struct slots_due *d, const struct slot *slot)
+void slots_due_on_instance(struct slots_due *d, const struct slot *slot)
 {
     uint32_t number = slot_number(slot); /* UINT32_MAX for a host slot */
 
@@ -41,14 +41,14 @@ void slots_due_row(struct slots_due *d, const struct slot *slot)
         set_bit(d->changed, number);
 }
 
-void slots_due_placed(struct slots_due *d, const struct slot *slot)
+void slots_due_on_placement(struct slots_due *d, const struct slot *slot)
 {
-    slots_due_row(d, slot);
+    slots_due_on_instance(d, slot);
     if (d && slot_number(slot) >= d->n)
         d->out_of_range = true;
 }
 
-void slots_due_all(struct slots_due *d, bool immediately)
+void slots_due_mark_all(struct slots_due *d, bool immediately)
 {
     if (!d)
         return;
@@ -65,32 +65,32 @@ void slots_due_resize(struct slots_due *d, uint32_t n)
     mem_free(d->waiting);
     d->changed = mem_alloc((word_count(n) + 1) * sizeof(*d->changed));
     d->waiting = mem_alloc((word_count(n) + 1) * sizeof(*d->waiting));
-    memset(d->waiting, 0xff, n / WORD * sizeof(*d->waiting));
-    d->waiting[n / WORD] = (UINT64_C(1) << n % WORD) - 1;
+    memset(d->waiting, 0xff, n / WORD_BITS * sizeof(*d->waiting));
+    d->waiting[n / WORD_BITS] = (UINT64_C(1) << n % WORD_BITS) - 1;
     d->n = n;
     d->all = false;
 }
 
 bool slots_due_pop(struct slots_due *d, uint32_t from, bool waiting_too, uint32_t *ret)
 {
-    for (size_t k = from / WORD; k < word_count(d->n); k++) {
+    for (size_t k = from / WORD_BITS; k < word_count(d->n); k++) {
         uint64_t bits = d->changed[k] | (waiting_too ? d->waiting[k] : 0);
 
-        if (k == from / WORD)
-            bits &= ~UINT64_C(0) << from % WORD;
+        if (k == from / WORD_BITS)
+            bits &= ~UINT64_C(0) << from % WORD_BITS;
         if (!bits)
             continue;
         uint32_t bit = (uint32_t)__builtin_ctzll(bits);
 
         d->changed[k] &= ~(UINT64_C(1) << bit);
         d->waiting[k] &= ~(UINT64_C(1) << bit);
-        *ret = (uint32_t)k * WORD + bit;
+        *ret = (uint32_t)k * WORD_BITS + bit;
         return true;
     }
     return false;
 }
 
-void slots_due_wait(struct slots_due *d, uint32_t slot)
+void slots_due_mark_waiting(struct slots_due *d, uint32_t slot)
 {
     set_bit(d->waiting, slot);
 }

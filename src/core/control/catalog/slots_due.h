@@ -24,16 +24,16 @@ struct slots_due *slots_due_new(void); /* all slots start as due */
 void slots_due_free(struct slots_due *d);
 
 /* Mark a slot as due after a change of an instance row or of its placement, or mark all slots. `d` may be NULL. */
-void slots_due_row(struct slots_due *d, const struct slot *slot);
-void slots_due_placed(struct slots_due *d, const struct slot *slot);
-void slots_due_all(struct slots_due *d, bool immediately);
+void slots_due_on_instance(struct slots_due *d, const struct slot *slot);
+void slots_due_on_placement(struct slots_due *d, const struct slot *slot);
+void slots_due_mark_all(struct slots_due *d, bool immediately);
 
 /* Sets the number of slots. If it changed or `all` is set, every slot becomes waiting. */
 void slots_due_resize(struct slots_due *d, uint32_t n);
 /* Finds and clears the first slot at or after `from` that has changed or, with `waiting_too`, is waiting. Returns
  * false if there is none. */
 bool slots_due_pop(struct slots_due *d, uint32_t from, bool waiting_too, uint32_t *ret);
-void slots_due_wait(struct slots_due *d, uint32_t slot);
+void slots_due_mark_waiting(struct slots_due *d, uint32_t slot);
 bool slots_due_has_waiting(const struct slots_due *d);
 
 #endif

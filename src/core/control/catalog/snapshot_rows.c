@@ -40,7 +40,7 @@ const struct data_version *snapshot_version_of(const struct snapshot_row *row,
     return NULL;
 }
 
-const struct volume_snapshot *snapshot_creating(const struct snapshot_row *row)
+const struct volume_snapshot *snapshot_find_creating(const struct snapshot_row *row)
 {
     for (uint32_t k = 0; k < row->snapshots_n; k++) {
         if (row->snapshots[k].state == SNAPSHOT_STATE_CREATING)
@@ -71,20 +71,20 @@ uint32_t snapshots_of_volume(const struct snapshot_location **ret, const struct 
                              const struct ulid *volume, struct arena *mem)
 {
     struct buf found = {0};
-    struct snapshot_location place;
+    struct snapshot_location loc;
     struct snapshot_row decoded;
 
     for (struct row row = {0}; state_walk(state, TABLE_ID_SNAPSHOT, &row);) {
-        memcpy(place.node.b, row.key.data, sizeof(place.node.b));
-        memcpy(place.set.b, row.key.data + sizeof(place.node.b), sizeof(place.set.b));
-        (void)snapshot_row_of(&decoded, state, &place.node, &place.set, mem);
+        memcpy(loc.node.b, row.key.data, sizeof(loc.node.b));
+        memcpy(loc.set.b, row.key.data + sizeof(loc.node.b), sizeof(loc.set.b));
+        (void)snapshot_row_of(&decoded, state, &loc.node, &loc.set, mem);
         for (uint32_t k = 0; k < decoded.snapshots_n; k++) {
-            place.snapshot = &decoded.snapshots[k];
-            if (has_volume(place.snapshot, volume))
-                buf_append(&found, &place, sizeof(place));
+            loc.snapshot = &decoded.snapshots[k];
+            if (has_volume(loc.snapshot, volume))
+                buf_append(&found, &loc, sizeof(loc));
         }
     }
-    uint32_t count = (uint32_t)(found.len / sizeof(place));
+    uint32_t count = (uint32_t)(found.len / sizeof(loc));
     struct snapshot_location *all = arena_array(mem, count + 1, sizeof(*all));
 
     if (count)
@@ -97,21 +97,21 @@ uint32_t snapshots_of_volume(const struct snapshot_location **ret, const struct 
 
 /* ---- obstacles ---- */
 
-const char *snapshot_unavailable(const struct catalog *c, const struct volume *v,
-                                 const struct snapshot_location *place, struct arena *mem)
+const char *snapshot_why_unavailable(const struct catalog *c, const struct volume *v,
+                                     const struct snapshot_location *loc, struct arena *mem)
 {
-    if (!volume_is_pooled(v) || !ulid_equal(&v->pool.set, &place->set))
+    if (!volume_is_pooled(v) || !ulid_equal(&v->pool.set, &loc->set))
         return "the volume has left the copy set that the snapshot is of";
-    if (!ulid_equal(&v->home, &place->node))
+    if (!ulid_equal(&v->home, &loc->node))
         return arena_printf(mem, "it is on " BYTES_FMT ", and the volume is on " BYTES_FMT,
-                            BYTES_ARG(node_display_name(c, &place->node)),
+                            BYTES_ARG(node_display_name(c, &loc->node)),
                             BYTES_ARG(node_display_name(c, &v->home)));
     return NULL;
 }
 
-static const char *source_obstacle(const struct catalog *c, const struct state *state,
-                                   const struct volume *v, const struct ulid *source,
-                                   struct arena *mem)
+static const char *check_source(const struct catalog *c, const struct state *state,
+                                const struct volume *v, const struct ulid *source,
+                                struct arena *mem)
 {
     const struct snapshot_location *all;
 
@@ -127,7 +127,7 @@ static const char *source_obstacle(const struct catalog *c, const struct state *
         if (s->state != SNAPSHOT_STATE_READY)
             why = s->state == SNAPSHOT_STATE_CREATING ? "it is being taken" : "it is being removed";
         else
-            why = snapshot_unavailable(c, v, &all[k], mem);
+            why = snapshot_why_unavailable(c, v, &all[k], mem);
         return why ? arena_printf(mem, "the snapshot %s is unavailable: %s", ulid_text(source).s,
                                   why)
                    : NULL;
@@ -136,8 +136,8 @@ static const char *source_obstacle(const struct catalog *c, const struct state *
                         ulid_text(source).s);
 }
 
-static const char *capacity_obstacle(const struct state *state, const struct volume *v,
-                                     struct arena *mem)
+static const char *check_capacity(const struct state *state, const struct volume *v,
+                                  struct arena *mem)
 {
     struct snapshot_row row;
     uint32_t pinned = 0;
@@ -154,8 +154,9 @@ static const char *capacity_obstacle(const struct state *state, const struct vol
                         BYTES_ARG(v->name));
 }
 
-const char *snapshot_obstacle(const struct catalog *c, const struct state *state,
-                              const struct volume *v, const struct ulid *source, struct arena *mem)
+const char *snapshot_find_obstacle(const struct catalog *c, const struct state *state,
+                                   const struct volume *v, const struct ulid *source,
+                                   struct arena *mem)
 {
     if (!volume_is_pooled(v))
         return arena_printf(mem,
@@ -165,7 +166,7 @@ const char *snapshot_obstacle(const struct catalog *c, const struct state *state
     if (!node_is_alive(c, &v->home))
         return arena_printf(mem, BYTES_FMT " is on " BYTES_FMT ", which is down",
                             BYTES_ARG(v->name), BYTES_ARG(node_display_name(c, &v->home)));
-    const char *why = source ? source_obstacle(c, state, v, source, mem) : NULL;
+    const char *why = source ? check_source(c, state, v, source, mem) : NULL;
 
     for (uint32_t k = 0; !why && k < c->volumes.count; k++) {
         const struct volume *tied = &c->volumes.items[k];
@@ -175,7 +176,7 @@ const char *snapshot_obstacle(const struct catalog *c, const struct state *state
                 arena_printf(mem, BYTES_FMT " is %s: wait until it is ready", BYTES_ARG(tied->name),
                              tied->incoming.len ? "being synced" : volume_state_name(tied->state));
     }
-    return why ? why : capacity_obstacle(state, v, mem);
+    return why ? why : check_capacity(state, v, mem);
 }
 
 /* ---- versions ---- */
@@ -200,7 +201,7 @@ struct ulid snapshot_of_rollback(const struct state *state, const struct service
     while (version_applied_us(state, &s->id, &at) > after_us) {
         snapshot = version_snapshot(state, &s->id, &at);
         if (!ulid_is_zero(&snapshot) || ulid_equal(&at, &first) ||
-            !version_before(state, &s->id, &at, &before))
+            !version_find_previous(state, &s->id, &at, &before))
             break;
         at = before;
     }
@@ -214,7 +215,7 @@ const char *snapshot_wait_reason(const struct state *state, const struct volume 
 
     if (!volume_is_pooled(v) || !snapshot_row_of(&row, state, &v->home, &v->pool.set, mem))
         return NULL;
-    const struct volume_snapshot *creating = snapshot_creating(&row);
+    const struct volume_snapshot *creating = snapshot_find_creating(&row);
     const struct data_version *own = snapshot_version_of(&row, &s->id);
 
     if (!ulid_equal(&row.generation, &v->pool.generation))

@@ -21,7 +21,7 @@ const struct volume_snapshot *snapshot_find(const struct snapshot_row *row, cons
 const struct data_version *snapshot_version_of(const struct snapshot_row *row,
                                                const struct ulid *service);
 /* Returns the snapshot that is being taken, or NULL. A row has at most one. */
-const struct volume_snapshot *snapshot_creating(const struct snapshot_row *row);
+const struct volume_snapshot *snapshot_find_creating(const struct snapshot_row *row);
 
 /* A snapshot with the host and the set of its row. */
 struct snapshot_location {
@@ -36,11 +36,12 @@ uint32_t snapshots_of_volume(const struct snapshot_location **ret, const struct 
 /* The next two functions return a message in `mem`, or NULL if there is no obstacle. */
 
 /* Why the volume's home cannot read this snapshot. */
-const char *snapshot_unavailable(const struct catalog *c, const struct volume *v,
-                                 const struct snapshot_location *place, struct arena *mem);
+const char *snapshot_why_unavailable(const struct catalog *c, const struct volume *v,
+                                     const struct snapshot_location *loc, struct arena *mem);
 /* Why the volume's home cannot take a snapshot on request now, or restore `source`, which may be NULL. */
-const char *snapshot_obstacle(const struct catalog *c, const struct state *state,
-                              const struct volume *v, const struct ulid *source, struct arena *mem);
+const char *snapshot_find_obstacle(const struct catalog *c, const struct state *state,
+                                   const struct volume *v, const struct ulid *source,
+                                   struct arena *mem);
 
 /* Returns the specification's first volume that is in a copy set, or NULL. */
 const struct volume *snapshot_volume_of(const struct catalog *c, const struct service_spec *spec);

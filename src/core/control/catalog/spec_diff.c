@@ -4,7 +4,7 @@
 #include "core/control/catalog/versions.h"
 
 /* Whether they agree in every field that declares change = "restart". */
-static bool same_at_start(const struct wire_struct *type, const void *a, const void *b)
+static bool restart_fields_equal(const struct wire_struct *type, const void *a, const void *b)
 {
     for (const struct wire_field *f = type->fields; f < type->fields + type->fields_n; f++) {
         if (f->rule.change != WIRE_CHANGE_RESTART || wire_field_equal(f, a, b))
@@ -14,7 +14,7 @@ static bool same_at_start(const struct wire_struct *type, const void *a, const v
         if (!f->sub || f->sub == &pair_struct || count != wire_field_count(f, b))
             return false;
         for (uint32_t i = 0; i < count; i++) {
-            if (!same_at_start(f->sub, wire_field_item(f, a, i), wire_field_item(f, b, i)))
+            if (!restart_fields_equal(f->sub, wire_field_item(f, a, i), wire_field_item(f, b, i)))
                 return false;
         }
     }
@@ -28,7 +28,7 @@ bool spec_same_process(const struct service_spec *a, const struct service_spec *
     one.stop = stopping_policy(a); /* an explicit default is not a change */
     other.stop = stopping_policy(b);
     /* The bus key is derived from the name. */
-    return same_at_start(&service_spec_struct, &one, &other) &&
+    return restart_fields_equal(&service_spec_struct, &one, &other) &&
            (!a->bus.uses || bytes_equal(a->name, b->name)) &&
            (a->partition == PARTITION_QUORUM) == (b->partition == PARTITION_QUORUM);
 }
@@ -60,7 +60,7 @@ struct ulid version_oldest_equivalent(const struct state *state, const struct ul
 {
     struct ulid first = *spec, before;
 
-    while (version_before(state, service, &first, &before) &&
+    while (version_find_previous(state, service, &first, &before) &&
            is_equivalent(state, service, &before, spec, checks))
         first = before;
     return first;

@@ -4,16 +4,16 @@
 #include "lib/base/mem.h"
 #include "lib/base/variables.h"
 
-#define SLOTS_FIRST 64u
-#define CACHE_MAX   65536u /* cached bytes that survive from one step to the next */
+#define SLOTS_INITIAL 64u
+#define CACHE_MAX     65536u /* cached bytes that survive from one step to the next */
 
-struct decoded {
+struct cached_spec {
     const struct content *content;   /* NULL if the slot is free */
     const struct service_spec *spec; /* NULL if not decoded yet */
 };
 
 struct specs {
-    struct decoded *slots; /* in mem; a hash table by address, at most half full */
+    struct cached_spec *slots; /* in mem; a hash table by address, at most half full */
     size_t slots_n, used_n;
     struct arena mem;
     const struct service_spec *placeholder;
@@ -31,7 +31,7 @@ void specs_free(struct specs *s)
 }
 
 /* Returns the content's slot, or the free slot where it belongs. */
-static struct decoded *find_slot(const struct specs *s, const struct content *content)
+static struct cached_spec *find_slot(const struct specs *s, const struct content *content)
 {
     size_t k = (size_t)((uint64_t)(uintptr_t)content * UINT64_C(0x9e3779b97f4a7c15) >> 32);
 
@@ -42,10 +42,10 @@ static struct decoded *find_slot(const struct specs *s, const struct content *co
 
 static void grow_table(struct specs *s)
 {
-    const struct decoded *previous = s->slots;
+    const struct cached_spec *previous = s->slots;
     size_t previous_n = s->slots_n;
 
-    s->slots_n = previous_n ? 2 * previous_n : SLOTS_FIRST;
+    s->slots_n = previous_n ? 2 * previous_n : SLOTS_INITIAL;
     s->slots = arena_array(&s->mem, s->slots_n, sizeof(*s->slots));
     for (size_t k = 0; k < previous_n; k++) {
         if (previous[k].content)
@@ -82,7 +82,7 @@ const struct service_spec *specs_get(struct specs *s, const struct content *cont
         return s->placeholder;
     if (2 * s->used_n >= s->slots_n)
         grow_table(s);
-    struct decoded *slot = find_slot(s, content);
+    struct cached_spec *slot = find_slot(s, content);
 
     s->used_n += !slot->content;
     slot->content = content;
@@ -98,19 +98,19 @@ struct content *specs_placeholder(struct specs *s, const struct service_spec *sp
     return (struct content *)(void *)&s->placeholder;
 }
 
-struct sought {
+struct variable_query {
     const char *variable;
     struct bytes arg;
 };
 
 static bool lacks_variable(void *arg, const struct spec_value *value)
 {
-    const struct sought *sought = arg;
+    const struct variable_query *query = arg;
     struct variable v = {0};
 
     while (variable_next(*value->text, v.end, &v)) {
-        if (v.closed && bytes_equal_str(v.name, sought->variable) &&
-            (!sought->arg.len || bytes_equal(v.arg, sought->arg)))
+        if (v.closed && bytes_equal_str(v.name, query->variable) &&
+            (!query->arg.len || bytes_equal(v.arg, query->arg)))
             return false;
     }
     return true;
@@ -135,10 +135,10 @@ bool spec_uses_with_arg(const struct service_spec *spec, const char *variable, s
     if (bytes_equal_str(bytes_str(variable), "data") && mounts_slot_data(&spec->container))
         return true;
     return !spec_walk_names(spec, SPEC_NAMES(VARIABLES), lacks_variable,
-                            &(struct sought){variable, arg});
+                            &(struct variable_query){variable, arg});
 }
 
-bool spec_uses(const struct service_spec *spec, const char *variable)
+bool spec_uses_variable(const struct service_spec *spec, const char *variable)
 {
     return spec_uses_with_arg(spec, variable, (struct bytes){0});
 }

@@ -28,7 +28,7 @@ void specs_trim(struct specs *s);
 const struct service_spec *specs_decode(const struct content *content, struct arena *mem);
 
 /* Returns whether the specification uses ${VARIABLE} or ${VARIABLE.ARG} in any field that expands variables. */
-bool spec_uses(const struct service_spec *spec, const char *variable);
+bool spec_uses_variable(const struct service_spec *spec, const char *variable);
 /* Returns whether it uses exactly ${VARIABLE.ARG}. */
 bool spec_uses_with_arg(const struct service_spec *spec, const char *variable, struct bytes arg);
 

@@ -12,7 +12,7 @@ static uint32_t find_index(const struct stalled_nodes *s, const struct ulid *nod
 bool stalled_nodes_has(const struct stalled_nodes *s, const struct members *members,
                        const struct ulid *node)
 {
-    return s->n > 0 && find_index(s, node) < s->n && s->n < members_alive(members);
+    return s->n > 0 && find_index(s, node) < s->n && s->n < members_alive_count(members);
 }
 
 static bool reports_stall(const struct members *members, const struct loads *loads,

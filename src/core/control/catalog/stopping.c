@@ -19,10 +19,10 @@ struct stop_policy stopping_policy(const struct service_spec *spec)
     return stop;
 }
 
-const struct instance *stopping_find(const struct catalog *c, const struct service *s,
-                                     const struct slot *slot)
+const struct instance *stopping_find_reusable(const struct catalog *c, const struct service *s,
+                                              const struct slot *slot)
 {
-    struct sorted_list_pos at = instances_of_slot(service_instances(s), slot);
+    struct sorted_list_pos at = instances_seek_slot(service_instances(s), slot);
     const struct instance *i;
 
     for (; (i = sorted_list_at(service_instances(s), at)) != NULL && instance_is_in_slot(i, slot);

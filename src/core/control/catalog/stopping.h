@@ -15,7 +15,7 @@ struct stop_policy stopping_policy(const struct service_spec *spec);
 
 /* Returns a stopping instance of this slot that runs the version in effect on a live host and is not `given_up`, or
  * NULL. */
-const struct instance *stopping_find(const struct catalog *c, const struct service *s,
-                                     const struct slot *slot);
+const struct instance *stopping_find_reusable(const struct catalog *c, const struct service *s,
+                                              const struct slot *slot);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-void version_key(struct buf *out, const struct ulid *service, const struct ulid *spec)
+void version_append_key(struct buf *out, const struct ulid *service, const struct ulid *spec)
 {
     buf_append(out, service->b, sizeof(service->b));
     buf_append(out, spec->b, sizeof(spec->b));
@@ -32,8 +32,8 @@ bool version_find_failed(const struct state *state, struct bytes id, struct fail
     return found;
 }
 
-bool version_verdict(const struct state *state, const struct ulid *service, const struct ulid *spec,
-                     struct version_row *ret, struct arena *mem)
+bool version_read_verdict(const struct state *state, const struct ulid *service,
+                          const struct ulid *spec, struct version_row *ret, struct arena *mem)
 {
     struct ulid key[2] = {*service, *spec};
     struct wire_error err;
@@ -47,14 +47,14 @@ static bool is_bad(const struct state *state, const struct ulid *service, const 
 {
     struct arena mem = {0};
     struct version_row row;
-    bool bad = version_verdict(state, service, spec, &row, &mem) && row.bad;
+    bool bad = version_read_verdict(state, service, spec, &row, &mem) && row.bad;
 
     arena_deinit(&mem);
     return bad;
 }
 
-bool version_before(const struct state *state, const struct ulid *service, const struct ulid *spec,
-                    struct ulid *ret)
+bool version_find_previous(const struct state *state, const struct ulid *service,
+                           const struct ulid *spec, struct ulid *ret)
 {
     struct ulid key[2] = {*service, *spec}, id;
     struct bytes all = ulid_bytes(service);
@@ -81,7 +81,8 @@ struct ulid version_in_effect(const struct state *state, const struct ulid *serv
 {
     struct ulid before;
 
-    return is_bad(state, service, applied) && version_before(state, service, applied, &before)
+    return is_bad(state, service, applied) &&
+                   version_find_previous(state, service, applied, &before)
                ? before
                : *applied;
 }
@@ -134,8 +135,8 @@ struct ulid version_snapshot(const struct state *state, const struct ulid *servi
 
 struct last_change version_last_change(const struct state *state, const struct ulid *service)
 {
-    const struct row *own = state_held(state, TABLE_ID_SERVICE, ulid_bytes(service));
-    const struct row *count = state_held(state, TABLE_ID_COUNT, ulid_bytes(service));
+    const struct row *own = state_get_any(state, TABLE_ID_SERVICE, ulid_bytes(service));
+    const struct row *count = state_get_any(state, TABLE_ID_COUNT, ulid_bytes(service));
     struct last_change ret = {0};
     struct arena mem = {0};
     struct service_row decoded;

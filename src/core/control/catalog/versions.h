@@ -9,8 +9,8 @@
 
 /* Reads the verdict on a version, which marks it good or bad. Returns false if there is none yet. *ret borrows from
  * the state and `mem`. */
-bool version_verdict(const struct state *state, const struct ulid *service, const struct ulid *spec,
-                     struct version_row *ret, struct arena *mem);
+bool version_read_verdict(const struct state *state, const struct ulid *service,
+                          const struct ulid *spec, struct version_row *ret, struct arena *mem);
 /* The instance whose failure caused a rollback. Its log outlasts its row. */
 struct failed_instance {
     struct ulid id, node, service;
@@ -19,9 +19,9 @@ struct failed_instance {
 /* `id` is an instance id as text. Returns false if no verdict names it. */
 bool version_find_failed(const struct state *state, struct bytes id, struct failed_instance *ret);
 /* Finds the newest older version that is not bad. Returns false if there is none. */
-bool version_before(const struct state *state, const struct ulid *service, const struct ulid *spec,
-                    struct ulid *ret);
-/* Returns the version to run: `applied`, unless it is bad and version_before() finds another. */
+bool version_find_previous(const struct state *state, const struct ulid *service,
+                           const struct ulid *spec, struct ulid *ret);
+/* Returns the version to run: `applied`, unless it is bad and version_find_previous() finds another. */
 struct ulid version_in_effect(const struct state *state, const struct ulid *service,
                               const struct ulid *applied);
 
@@ -51,6 +51,6 @@ kith_time version_applied_us(const struct state *state, const struct ulid *servi
 void version_describe(struct buf *out, const struct state *state, const struct ulid *service,
                       const struct ulid *spec);
 
-void version_key(struct buf *out, const struct ulid *service, const struct ulid *spec);
+void version_append_key(struct buf *out, const struct ulid *service, const struct ulid *spec);
 
 #endif

@@ -42,12 +42,12 @@ bool volumes_load(struct volumes *all, const struct state *state)
         return false;
     }
     volumes_deinit(all);
-    *all = (struct volumes){.number = decision.number,
+    *all = (struct volumes){.sequence = decision.number,
                             .items = decision.volumes,
                             .count = decision.volumes_n,
                             .mem = mem};
     for (uint32_t k = 0; k < all->count; k++)
-        all->pooled += volume_is_pooled(&all->items[k]) || volume_is_converting(&all->items[k]);
+        all->pooled_n += volume_is_pooled(&all->items[k]) || volume_is_converting(&all->items[k]);
     index_directories(all);
     return true;
 }
@@ -70,7 +70,7 @@ const struct volume *volumes_get(const struct volumes *all, const struct ulid *i
     return NULL;
 }
 
-bool volume_is_left_on(const struct volume *v, const struct ulid *node)
+bool volume_has_leftover_on(const struct volume *v, const struct ulid *node)
 {
     for (uint32_t k = 0; k < v->leftovers_n; k++) {
         if (ulid_equal(&v->leftovers[k], node))
@@ -158,7 +158,7 @@ static void add_name(struct volume_group *group, struct bytes name)
     group->names[group->names_n++] = name;
 }
 
-static bool has_set(const struct volume *v, const struct ulid *set)
+static bool is_in_or_joining_set(const struct volume *v, const struct ulid *set)
 {
     return !ulid_is_zero(set) && ((volume_is_pooled(v) && ulid_equal(&v->pool.set, set)) ||
                                   (volume_is_converting(v) && ulid_equal(&v->next_set, set)));
@@ -167,10 +167,11 @@ static bool has_set(const struct volume *v, const struct ulid *set)
 /* Includes the volumes that are about to join the set, so that it does not move meanwhile. */
 static void add_copy_set(struct volume_group *group, const struct volumes *all, struct bytes name)
 {
-    const struct volume *v = all->pooled ? volumes_find(all, name) : NULL;
+    const struct volume *v = all->pooled_n ? volumes_find(all, name) : NULL;
 
     for (uint32_t k = 0; v && k < all->count; k++) {
-        if (has_set(&all->items[k], &v->pool.set) || has_set(&all->items[k], &v->next_set))
+        if (is_in_or_joining_set(&all->items[k], &v->pool.set) ||
+            is_in_or_joining_set(&all->items[k], &v->next_set))
             add_name(group, all->items[k].name);
     }
 }
@@ -181,8 +182,8 @@ struct volume_group volumes_group(const struct catalog *c, struct bytes name, st
         const struct service *service;
         const struct service_spec *spec;
         bool tied;
-    } *users = arena_array(mem, c->known + 1, sizeof(*users));
-    uint32_t users_n = 0, mounts_n = 1 + c->volumes.pooled;
+    } *users = arena_array(mem, c->known_n + 1, sizeof(*users));
+    uint32_t users_n = 0, mounts_n = 1 + c->volumes.pooled_n;
     const struct service *s;
 
     SERVICES_FOREACH(s, c)
@@ -217,7 +218,7 @@ struct volume_group volumes_group(const struct catalog *c, struct bytes name, st
     return group;
 }
 
-const struct volume *volumes_anchor(const struct catalog *c, const struct service_spec *spec)
+const struct volume *volumes_find_anchor(const struct catalog *c, const struct service_spec *spec)
 {
     const struct volume *found = NULL;
     struct arena mem = {0};

@@ -22,11 +22,11 @@
 struct catalog;
 struct service;
 
-struct volumes {     /* zero-initialize before use */
-    uint64_t number; /* sequence number of the decision row */
+struct volumes {       /* zero-initialize before use */
+    uint64_t sequence; /* sequence number of the decision row */
     const struct volume *items;
     uint32_t count;
-    uint32_t pooled; /* number of volumes in, or about to join, a copy set (copy_rows.h) */
+    uint32_t pooled_n; /* number of volumes in, or about to join, a copy set (copy_rows.h) */
     /* A synthetic mount for each volume that is a service's data directory (storage/directory_volumes.h). */
     const struct mount_spec *directories;
     uint32_t directories_n;
@@ -43,7 +43,7 @@ const struct volume *volumes_find(const struct volumes *all, struct bytes name);
 const struct volume *volumes_get(const struct volumes *all, const struct ulid *id);
 
 /* Returns whether `node` has a leftover copy to delete. */
-bool volume_is_left_on(const struct volume *v, const struct ulid *node);
+bool volume_has_leftover_on(const struct volume *v, const struct ulid *node);
 
 /* Returns the volume's target host if it has one, or else its home. */
 static inline const struct ulid *volume_destination(const struct volume *v)
@@ -115,6 +115,6 @@ struct volume_group volumes_group(const struct catalog *c, struct bytes name, st
 
 /* Returns an existing volume that determines where this specification runs: one that it uses, or else one of their
  * group. Returns NULL if there is none. */
-const struct volume *volumes_anchor(const struct catalog *c, const struct service_spec *spec);
+const struct volume *volumes_find_anchor(const struct catalog *c, const struct service_spec *spec);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-void voters_row(struct voters *v, const struct row *row)
+void voters_on_row(struct voters *v, const struct row *row)
 {
     struct arena mem = {0};
     struct voters_row decoded;
@@ -32,7 +32,7 @@ uint32_t voters_find(const struct voters *v, const struct ulid *node)
     return i;
 }
 
-enum first_start_stage voters_stage(const struct catalog *c)
+enum first_start_stage voters_start_stage(const struct catalog *c)
 {
     return c->voters.first_start && !c->voters.stamp ? c->voters.first_start->stage
                                                      : FIRST_START_OVER;
@@ -60,7 +60,7 @@ static bool has_left(const struct catalog *c, const struct ulid *node)
 }
 
 /* Every listed voter counts towards the size of a majority, whatever its state. Start with *at = 0. */
-static const struct ulid *next_of_set(const struct catalog *c, uint32_t *at)
+static const struct ulid *next_listed_voter(const struct catalog *c, uint32_t *at)
 {
     while (PLANTED(PLANT_LEAVER_UNCOUNTED) && *at < c->voters.n &&
            has_left(c, &c->voters.list[*at].node))
@@ -68,7 +68,7 @@ static const struct ulid *next_of_set(const struct catalog *c, uint32_t *at)
     return *at < c->voters.n ? &c->voters.list[(*at)++].node : NULL;
 }
 
-static const struct ulid *next_of_all(const struct catalog *c, const struct member **m)
+static const struct ulid *next_voting_member(const struct catalog *c, const struct member **m)
 {
     do
         *m = *m ? members_next(c->members, *m) : members_first(c->members);
@@ -83,7 +83,7 @@ struct voter_walk {
 
 static const struct ulid *next_voter(const struct catalog *c, struct voter_walk *w)
 {
-    return c->voters.stamp ? next_of_set(c, &w->at) : next_of_all(c, &w->member);
+    return c->voters.stamp ? next_listed_voter(c, &w->at) : next_voting_member(c, &w->member);
 }
 
 static bool is_live_voter(const struct catalog *c, const struct ulid *node)
@@ -94,11 +94,11 @@ static bool is_live_voter(const struct catalog *c, const struct ulid *node)
 struct quorum quorum_of(const struct catalog *c)
 {
     struct voter_walk w = {0};
-    struct quorum q = {.waiting = voters_stage(c) != FIRST_START_OVER};
+    struct quorum q = {.waiting = voters_start_stage(c) != FIRST_START_OVER};
     const struct ulid *node;
 
     while ((node = next_voter(c, &w)) != NULL) {
-        q.known++;
+        q.total++;
         q.alive += is_live_voter(c, node);
     }
     return q;
@@ -129,8 +129,9 @@ static void print_voters(struct buf *out, const struct catalog *c, bool live, co
 static void print_first_start(struct buf *out, const struct first_start *f)
 {
     buf_str(out, "this host started empty and has no voter set yet");
-    if (f->silent.len)
-        buf_printf(out, ": it waits for its seeds " BYTES_FMT, BYTES_ARG(buf_bytes(&f->silent)));
+    if (f->awaited_seeds.len)
+        buf_printf(out, ": it waits for its seeds " BYTES_FMT,
+                   BYTES_ARG(buf_bytes(&f->awaited_seeds)));
 }
 
 const char *quorum_describe(struct arena *mem, const struct catalog *c, const char *before,
@@ -139,16 +140,16 @@ const char *quorum_describe(struct arena *mem, const struct catalog *c, const ch
     struct quorum q = quorum_of(c);
     struct buf text = {0};
 
-    if (!q.known) {
+    if (!q.total) {
         buf_str(&text, "this host has not joined its cluster yet");
     } else if (q.waiting) {
         print_first_start(&text, c->voters.first_start);
     } else {
-        buf_printf(&text, "%u of %u voters are alive", q.alive, q.known);
+        buf_printf(&text, "%u of %u voters are alive", q.alive, q.total);
         print_voters(&text, c, /* live= */ true, ": ");
         print_voters(&text, c, /* live= */ false, "; unreachable: ");
     }
-    if (q.known && !quorum_has_majority(q))
+    if (q.total && !quorum_has_majority(q))
         buf_str(&text, " (if hosts are permanently lost, see `kith voters reset`)");
     const char *ret = arena_printf(mem, "%s%s%s", before, buf_cstr(&text), after);
 

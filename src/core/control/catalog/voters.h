@@ -38,23 +38,23 @@ struct voters {      /* all zeros means that there is no set */
 };
 
 /* Applies the voter set's row, and ignores all other rows. */
-void voters_row(struct voters *v, const struct row *row);
+void voters_on_row(struct voters *v, const struct row *row);
 /* Returns the node's index in the set, or v->n if it is not listed. */
 uint32_t voters_find(const struct voters *v, const struct ulid *node);
 /* Returns the progress of a host that started with empty state. It is FIRST_START_OVER once there is a voter set. */
-enum first_start_stage voters_stage(const struct catalog *c);
+enum first_start_stage voters_start_stage(const struct catalog *c);
 /* Returns whether the node can vote. */
 bool voters_can_vote(const struct catalog *c, const struct ulid *node);
 
 struct quorum { /* the number of voters, and of those alive as seen from this host */
-    uint32_t known, alive;
+    uint32_t total, alive;
     bool waiting; /* this host started empty and may not decide yet */
 };
 
 struct quorum quorum_of(const struct catalog *c);
 static inline bool quorum_has_majority(struct quorum q)
 {
-    return !q.waiting && q.alive > q.known / 2;
+    return !q.waiting && q.alive > q.total / 2;
 }
 
 /* Returns, in `mem`, a description of the quorum between `before` and `after`: "2 of 5 voters are alive: a, b;

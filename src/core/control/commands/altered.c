@@ -47,7 +47,8 @@ uint32_t altered_count_of(const struct service *s)
     return current.every_host ? ALTERED_EVERY_HOST : current.count;
 }
 
-void altered_count(struct altered *a, const struct service *s, uint32_t count, bool every_host)
+void altered_record_count(struct altered *a, const struct service *s, uint32_t count,
+                          bool every_host)
 {
     uint32_t to = every_host ? ALTERED_EVERY_HOST : count;
 
@@ -92,8 +93,8 @@ static void record_desired(struct altered *a, const struct catalog *c, const str
     buf_deinit(&encoded);
 }
 
-void altered_service(struct altered *a, const struct catalog *c, const struct ulid *id,
-                     const struct service_row *row)
+void altered_record_service(struct altered *a, const struct catalog *c, const struct ulid *id,
+                            const struct service_row *row)
 {
     const struct service *s = catalog_get(c, id);
 
@@ -102,7 +103,7 @@ void altered_service(struct altered *a, const struct catalog *c, const struct ul
             a, &(struct alteration){.of = *id, .aspect = ASPECT_CREATED, .to = {.id = row->spec}});
         return;
     }
-    struct ulid applied = service_applied(s);
+    struct ulid applied = service_applied_version(s);
 
     if (!ulid_equal(&applied, &row->spec) && !ulid_equal(&s->row.spec, &row->spec))
         altered_add(a, &(struct alteration){.of = *id,

@@ -24,9 +24,10 @@ void altered_deinit(struct altered *a);
 void altered_add(struct altered *a, const struct alteration *change);
 
 /* Record how a new count row or service row differs from the catalog. Call these before writing the row. */
-void altered_count(struct altered *a, const struct service *s, uint32_t count, bool every_host);
-void altered_service(struct altered *a, const struct catalog *c, const struct ulid *id,
-                     const struct service_row *row);
+void altered_record_count(struct altered *a, const struct service *s, uint32_t count,
+                          bool every_host);
+void altered_record_service(struct altered *a, const struct catalog *c, const struct ulid *id,
+                            const struct service_row *row);
 
 /* Returns the service's count, or ALTERED_EVERY_HOST. */
 uint32_t altered_count_of(const struct service *s);

@@ -20,7 +20,7 @@ bool batch_read(const struct state *state, const struct ulid *id, struct batch_r
            !batch_row_decode(ret, row.value, mem, &err);
 }
 
-uint32_t batch_find(const struct submit_batch *batch, struct bytes name)
+uint32_t batch_find_step(const struct submit_batch *batch, struct bytes name)
 {
     uint32_t k = 0;
 
@@ -29,7 +29,7 @@ uint32_t batch_find(const struct submit_batch *batch, struct bytes name)
     return k;
 }
 
-const char *batch_step_name(const struct submit_batch *batch, uint32_t k, struct arena *mem)
+const char *batch_describe_step(const struct submit_batch *batch, uint32_t k, struct arena *mem)
 {
     const struct batch_step *step = &batch->steps[k];
     const struct change *change = step->change;
@@ -103,29 +103,29 @@ static const char *find_step_error(const struct submit_batch *batch, uint32_t k,
     return NULL;
 }
 
-static bool validate_batch(struct draft *r, const struct submit_batch *batch)
+static bool validate_batch(struct draft *cmd, const struct submit_batch *batch)
 {
     struct name_index earlier = {0};
     struct row row = {0};
     uint32_t open = 0;
 
-    while (state_walk(r->turn->state, TABLE_ID_BATCH, &row))
+    while (state_walk(cmd->turn->state, TABLE_ID_BATCH, &row))
         open++;
-    if (members_feature(r->control->context.catalog.members) < FEATURE_BATCHES)
-        buf_str(&r->text, "some hosts run an earlier version: upgrade them first");
+    if (members_feature_level(cmd->control->context.catalog.members) < FEATURE_BATCHES)
+        buf_str(&cmd->text, "some hosts run an earlier version: upgrade them first");
     else if (!batch->steps_n)
-        buf_str(&r->text, "the batch has no commands");
-    else if (r->in->payload.len > BATCH_BYTES_MAX)
-        buf_printf(&r->text, "it is over %u KiB: split it", BATCH_BYTES_MAX / 1024);
+        buf_str(&cmd->text, "the batch has no commands");
+    else if (cmd->in->payload.len > BATCH_BYTES_MAX)
+        buf_printf(&cmd->text, "it is over %u KiB: split it", BATCH_BYTES_MAX / 1024);
     else if (open >= BATCHES_MAX)
-        buf_printf(&r->text, "%u batches are still in progress: wait for one to finish", open);
-    for (uint32_t k = 0; k < batch->steps_n && !r->text.len; k++) {
-        const char *fault = find_step_error(batch, k, &earlier, &r->mem);
+        buf_printf(&cmd->text, "%u batches are still in progress: wait for one to finish", open);
+    for (uint32_t k = 0; k < batch->steps_n && !cmd->text.len; k++) {
+        const char *fault = find_step_error(batch, k, &earlier, &cmd->mem);
 
         if (fault)
-            buf_printf(&r->text, "%s: %s", batch_step_name(batch, k, &r->mem), fault);
+            buf_printf(&cmd->text, "%s: %s", batch_describe_step(batch, k, &cmd->mem), fault);
     }
-    return !r->text.len;
+    return !cmd->text.len;
 }
 
 /* ---- binding names to service ids ---- */
@@ -143,30 +143,30 @@ static bool is_renamed_earlier(const struct submit_batch *batch, uint32_t k, str
     return false;
 }
 
-const struct service *batch_service(const struct catalog *c, const struct submit_batch *batch,
-                                    uint32_t k)
+const struct service *batch_step_service(const struct catalog *c, const struct submit_batch *batch,
+                                         uint32_t k)
 {
     const struct change *change = batch->steps[k].change;
 
     return change && !is_renamed_earlier(batch, k, change->service)
-               ? catalog_named(c, change->service)
+               ? catalog_find_current(c, change->service)
                : NULL;
 }
 
-static void bind_names(struct draft *r, struct submit_batch *batch)
+static void bind_names(struct draft *cmd, struct submit_batch *batch)
 {
-    struct batch_step *steps = arena_array(&r->mem, batch->steps_n, sizeof(*steps));
-    struct spec_claims claiming = {.catalog = &r->control->context.catalog,
-                                   .turn = r->turn,
-                                   .who = r->in->permissions,
-                                   .mem = &r->mem};
+    struct batch_step *steps = arena_array(&cmd->mem, batch->steps_n, sizeof(*steps));
+    struct spec_claims claiming = {.catalog = &cmd->control->context.catalog,
+                                   .turn = cmd->turn,
+                                   .who = cmd->in->permissions,
+                                   .mem = &cmd->mem};
 
     for (uint32_t k = 0; k < batch->steps_n; k++) {
-        const struct service *s = batch_service(&r->control->context.catalog, batch, k);
+        const struct service *s = batch_step_service(&cmd->control->context.catalog, batch, k);
 
         steps[k] = batch->steps[k];
-        steps[k].specs = confining_apply(&r->control->context.catalog, r->turn, r->in,
-                                         steps[k].specs, steps[k].specs_n, &r->mem);
+        steps[k].specs = confining_apply(&cmd->control->context.catalog, cmd->turn, cmd->in,
+                                         steps[k].specs, steps[k].specs_n, &cmd->mem);
         steps[k].specs = spec_claims_apply(&claiming, steps[k].specs, steps[k].specs_n);
         steps[k].service = s ? s->id : (struct ulid){0};
     }
@@ -176,15 +176,15 @@ static void bind_names(struct draft *r, struct submit_batch *batch)
 /* ---- dry run of all-or-nothing batches ---- */
 
 /* Returns an unfinished command outside the batch that a step depends on, or NULL. */
-static const struct ulid *find_pending_dependency(struct draft *r, const struct submit_batch *batch,
-                                                  bool *ret_known)
+static const struct ulid *find_pending_dependency(struct draft *cmd,
+                                                  const struct submit_batch *batch, bool *ret_known)
 {
     for (uint32_t k = 0; k < batch->steps_n; k++) {
         for (uint32_t j = 0; j < batch->steps[k].depends_n; j++) {
             struct arena mem = {0};
             struct command_info info;
 
-            *ret_known = command_read_info(&r->control->context, r->turn->state,
+            *ret_known = command_read_info(&cmd->control->context, cmd->turn->state,
                                            &batch->steps[k].depends[j], &info, &mem);
             arena_deinit(&mem);
             if (!*ret_known || info.state != COMMAND_STATE_DONE)
@@ -197,33 +197,34 @@ static const struct ulid *find_pending_dependency(struct draft *r, const struct 
 /* Deletes the services that a step removes immediately, so that later steps do not see them. */
 static void finish_removals(struct dry_run *run, const struct command_row *step)
 {
-    struct draft r = {.control = run->control, .turn = &run->turn};
+    struct draft cmd = {.control = run->control, .turn = &run->turn};
 
     for (uint32_t k = 0; k < step->services_n; k++) {
         const struct service *s = catalog_get(&run->control->context.catalog, &step->services[k]);
 
         if (s && s->known && s->row.desired == DESIRED_REMOVED)
-            desire_remove_now(&r, s);
+            desire_remove_now(&cmd, s);
     }
-    draft_deinit(&r);
+    draft_deinit(&cmd);
 }
 
-static bool simulate_step(struct draft *r, struct dry_run *run, const struct batch_row *row,
+static bool simulate_step(struct draft *cmd, struct dry_run *run, const struct batch_row *row,
                           uint32_t k)
 {
-    struct ulid id = draft_derive(&r->id, DERIVED_STEP, k);
-    const char *name = batch_step_name(&row->batch, k, &r->mem);
+    struct ulid id = draft_derive_id(&cmd->id, DERIVED_STEP, k);
+    const char *name = batch_describe_step(&row->batch, k, &cmd->mem);
     struct command_row step;
     struct bytes text;
 
-    if (!dry_run_step(run, row, k, &text) || !command_read(run->turn.state, &id, &step, &r->mem)) {
-        buf_printf(&r->text, "nothing was done, since %s would be refused: " BYTES_FMT, name,
+    if (!dry_run_step(run, row, k, &text) ||
+        !command_read(run->turn.state, &id, &step, &cmd->mem)) {
+        buf_printf(&cmd->text, "nothing was done, since %s would be refused: " BYTES_FMT, name,
                    BYTES_ARG(text));
         return false;
     }
     /* `lasting` is the reason why a command cannot be undone. */
     if (step.lasting.len && row->batch.steps_n > 1) {
-        buf_printf(&r->text,
+        buf_printf(&cmd->text,
                    "nothing was done, since %s could not be undone (" BYTES_FMT
                    "): give the batch `on_failure: stop`",
                    name, BYTES_ARG(step.lasting));
@@ -233,13 +234,13 @@ static bool simulate_step(struct draft *r, struct dry_run *run, const struct bat
     return true;
 }
 
-static bool simulate_batch(struct draft *r, const struct batch_row *row)
+static bool simulate_batch(struct draft *cmd, const struct batch_row *row)
 {
     struct dry_run run;
     uint32_t k = 0;
 
-    dry_run_init(&run, &r->control->context, r->turn);
-    while (k < row->batch.steps_n && simulate_step(r, &run, row, k))
+    dry_run_init(&run, &cmd->control->context, cmd->turn);
+    while (k < row->batch.steps_n && simulate_step(cmd, &run, row, k))
         k++;
     dry_run_deinit(&run);
     return k == row->batch.steps_n;
@@ -247,47 +248,47 @@ static bool simulate_batch(struct draft *r, const struct batch_row *row)
 
 /* ---- submission ---- */
 
-static void write_batch_row(struct draft *r, const struct batch_row *row)
+static void write_batch_row(struct draft *cmd, const struct batch_row *row)
 {
     struct buf value = {0};
 
     batch_row_encode(&value, row);
-    (void)state_put(r->turn->state, TABLE_ID_BATCH, ulid_bytes(&r->id), buf_bytes(&value),
+    (void)state_put(cmd->turn->state, TABLE_ID_BATCH, ulid_bytes(&cmd->id), buf_bytes(&value),
                     /* major= */ 0, /* expires_ms= */ 0);
     buf_deinit(&value);
-    r->steps = row->batch.steps_n;
-    buf_printf(&r->text, "batch %s is accepted, with %u command%s", ulid_text(&r->id).s, r->steps,
-               r->steps == 1 ? "" : "s");
+    cmd->steps = row->batch.steps_n;
+    buf_printf(&cmd->text, "batch %s is accepted, with %u command%s", ulid_text(&cmd->id).s,
+               cmd->steps, cmd->steps == 1 ? "" : "s");
 }
 
-static void admit_batch(struct draft *r, const struct submit_batch *batch)
+static void admit_batch(struct draft *cmd, const struct submit_batch *batch)
 {
     struct batch_row row = {.batch = *batch,
-                            .author_kind = r->in->who.kind,
-                            .author = wire_text_clip(r->in->who.name, BATCH_ROW_AUTHOR_MAX),
-                            .at_ms = r->turn->wall_us / KITH_MS,
-                            .trace = r->trace};
+                            .author_kind = cmd->in->who.kind,
+                            .author = wire_text_clip(cmd->in->who.name, BATCH_ROW_AUTHOR_MAX),
+                            .at_ms = cmd->turn->wall_us / KITH_MS,
+                            .trace = cmd->trace};
     bool known = true;
 
-    row.batch.id = r->id;
+    row.batch.id = cmd->id;
     if (!validate_batch(
-            r, &row.batch)) { /* Not recorded: older versions could not read the command row. */
-        turn_fail(r->turn, r->in, FAIL_CODE_REJECTED, "%s", buf_cstr(&r->text));
+            cmd, &row.batch)) { /* Not recorded: older versions could not read the command row. */
+        turn_fail(cmd->turn, cmd->in, FAIL_CODE_REJECTED, "%s", buf_cstr(&cmd->text));
         return;
     }
-    bind_names(r, &row.batch);
-    const struct ulid *other = find_pending_dependency(r, batch, &known);
+    bind_names(cmd, &row.batch);
+    const struct ulid *other = find_pending_dependency(cmd, batch, &known);
 
     /* Skip the dry run while a dependency is pending, because it may create what the steps need. */
-    if (batch->on_failure == ON_FAILURE_UNDO && !other && !simulate_batch(r, &row)) {
-        draft_reject(r, (struct bytes){0});
+    if (batch->on_failure == ON_FAILURE_UNDO && !other && !simulate_batch(cmd, &row)) {
+        draft_reject(cmd, (struct bytes){0});
         return;
     }
-    write_batch_row(r, &row);
+    write_batch_row(cmd, &row);
     if (other && !known)
-        buf_printf(&r->text, "; warning: it waits for the command %s, which is not known here",
+        buf_printf(&cmd->text, "; warning: it waits for the command %s, which is not known here",
                    ulid_text(other).s);
-    draft_accept(r);
+    draft_accept(cmd);
 }
 
 void batch_submit(struct control *c, struct turn *t, const struct incoming *in)
@@ -295,19 +296,19 @@ void batch_submit(struct control *c, struct turn *t, const struct incoming *in)
     struct arena mem = {0};
     struct submit_batch batch;
     struct wire_error err;
-    struct draft r;
+    struct draft cmd;
 
     if (submit_batch_decode(&batch, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         arena_deinit(&mem);
         return;
     }
-    draft_begin(&r, c, t, in, &batch.id, COMMAND_KIND_BATCH, &batch.ack, /* max= */ 0);
-    r.meta.cause = batch.cause;
+    draft_begin(&cmd, c, t, in, &batch.id, COMMAND_KIND_BATCH, &batch.ack, /* max= */ 0);
+    cmd.meta.cause = batch.cause;
     if (batch.name.len)
-        draft_arg(&r, "name", batch.name);
-    draft_arg(&r, "on_failure", bytes_str(on_failure_name(batch.on_failure)));
-    if (!draft_admit(&r))
+        draft_add_arg(&cmd, "name", batch.name);
+    draft_add_arg(&cmd, "on_failure", bytes_str(on_failure_name(batch.on_failure)));
+    if (!draft_admit(&cmd))
         ; /* The response has been sent. */
     else if (!quorum_has_majority(quorum_of(&c->context.catalog)))
         turn_fail(
@@ -315,7 +316,7 @@ void batch_submit(struct control *c, struct turn *t, const struct incoming *in)
             quorum_describe(&mem, &c->context.catalog,
                             "a command with conditions needs a majority of the voters: ", ""));
     else
-        admit_batch(&r, &batch);
-    draft_deinit(&r);
+        admit_batch(&cmd, &batch);
+    draft_deinit(&cmd);
     arena_deinit(&mem);
 }

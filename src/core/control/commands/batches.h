@@ -23,12 +23,12 @@ void batch_submit(struct control *c, struct turn *t, const struct incoming *in);
 bool batch_read(const struct state *state, const struct ulid *id, struct batch_row *ret,
                 struct arena *mem);
 /* Returns the index of the step with this name, or steps_n if there is none. */
-uint32_t batch_find(const struct submit_batch *batch, struct bytes name);
+uint32_t batch_find_step(const struct submit_batch *batch, struct bytes name);
 /* Describes step k for messages: its name or number, and its action. Allocated in mem. */
-const char *batch_step_name(const struct submit_batch *batch, uint32_t k, struct arena *mem);
+const char *batch_describe_step(const struct submit_batch *batch, uint32_t k, struct arena *mem);
 /* The service that a step is bound to when the batch is submitted. NULL: its name is looked up when the step runs. */
-const struct service *batch_service(const struct catalog *c, const struct submit_batch *batch,
-                                    uint32_t k);
+const struct service *batch_step_service(const struct catalog *c, const struct submit_batch *batch,
+                                         uint32_t k);
 /* Returns the wall-clock deadline of step k. */
 int64_t batch_deadline_ms(const struct batch_row *row, uint32_t k);
 

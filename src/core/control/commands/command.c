@@ -36,173 +36,174 @@ static uint32_t count_to_apply(const struct service *s, const struct service_spe
                                        : current;
 }
 
-static void change_spec(struct draft *r, const struct service *s,
+static void change_spec(struct draft *cmd, const struct service *s,
                         const struct service_spec *requested, const struct ulid *spec_id)
 {
-    const struct service_spec *current = service_spec(&r->control->context.catalog, s);
-    struct service_spec sized = revise_inherit(r, s, requested), *spec = &sized;
+    const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
+    struct service_spec sized = revise_inherit(cmd, s, requested), *spec = &sized;
     uint32_t count = count_to_apply(s, spec);
-    bool counted =
+    bool same_count =
         s->has_count && s->count.count == count && s->count.every_host == spec->every_host;
-    bool same = current && revise_same(current, spec);
-    struct ulid id = s->id, applied = service_applied(s);
+    bool same_spec = current && revise_specs_equal(current, spec);
+    struct ulid id = s->id, applied = service_applied_version(s);
     struct service_row row = s->row;
 
-    draft_report(r, same && counted ? "unchanged" : "changed", spec->name);
-    if (!counted)
-        draft_put_count(r, &id, count, spec->every_host);
+    draft_report(cmd, same_spec && same_count ? "unchanged" : "changed", spec->name);
+    if (!same_count)
+        draft_put_count(cmd, &id, count, spec->every_host);
     row.name = spec->name;
-    if (!same)
-        revise_service(r, s, spec, spec_id);
+    if (!same_spec)
+        revise_service(cmd, s, spec, spec_id);
     else if (!ulid_equal(&applied, &row.spec))
         /* The running version is the result of an automatic rollback. */
-        draft_put_service(r, &id, &row);
+        draft_put_service(cmd, &id, &row);
 }
 
-static void apply_all(struct draft *r, const struct apply *request)
+static void apply_all(struct draft *cmd, const struct apply *request)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
-        struct ulid spec_id = draft_derive(&r->id, DERIVED_SPEC, k);
-        struct service *s = catalog_named(&r->control->context.catalog, spec->name);
+        struct ulid spec_id = draft_derive_id(&cmd->id, DERIVED_SPEC, k);
+        struct service *s = catalog_find_current(&cmd->control->context.catalog, spec->name);
 
         if (s)
-            change_spec(r, s, spec, &spec_id);
+            change_spec(cmd, s, spec, &spec_id);
         else
-            desire_create(r, spec, &r->services[k], &spec_id, DESIRED_RUNNING);
+            desire_create_service(cmd, spec, &cmd->services[k], &spec_id, DESIRED_RUNNING);
     }
 }
 
 /* Returns false, with the reason in cmd->text, if one of the service names is unavailable. */
-static bool are_names_available(struct draft *r, const struct apply *request)
+static bool are_names_available(struct draft *cmd, const struct apply *request)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
-        if (draft_is_remote(r, request->specs[k].name) ||
-            !rename_is_free(r, request->specs[k].name, /* taker= */ NULL))
+        if (draft_is_standby_service(cmd, request->specs[k].name) ||
+            !rename_is_name_free(cmd, request->specs[k].name, /* taker= */ NULL))
             return false;
     }
     return true;
 }
 
 /* Warns about a reference to a renamed or missing service. Returns true if it added a warning. */
-static bool warn_of_reference(struct draft *r, const struct service_spec *spec,
+static bool warn_of_reference(struct draft *cmd, const struct service_spec *spec,
                               const struct reference *ref)
 {
-    const struct catalog *c = &r->control->context.catalog;
+    const struct catalog *c = &cmd->control->context.catalog;
     const struct service *to = catalog_find(c, ref->name);
 
     if (to ? bytes_equal(to->row.name, ref->name) ||
-                 !validate_is_allowed(r->in->permissions, ACCESS_RIGHT_SEE, to->row.name)
+                 !validate_is_allowed(cmd->in->permissions, ACCESS_RIGHT_SEE, to->row.name)
            : ref->optional)
         return false;
-    buf_printf(&r->text, "; warning: " BYTES_FMT " has " BYTES_FMT " under `%s:`, which ",
+    buf_printf(&cmd->text, "; warning: " BYTES_FMT " has " BYTES_FMT " under `%s:`, which ",
                BYTES_ARG(spec->name), BYTES_ARG(ref->name), ref->key);
     if (to) {
-        buf_printf(&r->text, "was renamed to " BYTES_FMT, BYTES_ARG(to->row.name));
+        buf_printf(&cmd->text, "was renamed to " BYTES_FMT, BYTES_ARG(to->row.name));
         return true;
     }
-    struct bytes near = references_nearest(c, ref->name, &r->mem);
+    struct bytes near = references_suggest_name(c, ref->name, &cmd->mem);
 
-    buf_str(&r->text, "does not exist yet");
+    buf_str(&cmd->text, "does not exist yet");
     if (near.len && !bytes_equal(near, spec->name) &&
-        validate_is_allowed(r->in->permissions, ACCESS_RIGHT_SEE, near))
-        buf_printf(&r->text, " (did you mean " BYTES_FMT "?)", BYTES_ARG(near));
+        validate_is_allowed(cmd->in->permissions, ACCESS_RIGHT_SEE, near))
+        buf_printf(&cmd->text, " (did you mean " BYTES_FMT "?)", BYTES_ARG(near));
     return true;
 }
 
 /* Warns about a dependency that is ignored. Returns true if it added a warning. */
-static bool warn_of_ignored_edge(struct draft *r, const struct service *s, struct edge_view e)
+static bool warn_of_ignored_edge(struct draft *cmd, const struct service *s, struct edge_view e)
 {
-    if (!e.held)
+    if (!e.ignored)
         return false;
-    buf_printf(&r->text, "; warning: the dependency of " BYTES_FMT " on " BYTES_FMT " is ignored: ",
+    buf_printf(&cmd->text,
+               "; warning: the dependency of " BYTES_FMT " on " BYTES_FMT " is ignored: ",
                BYTES_ARG(s->row.name), BYTES_ARG(e.name));
-    edges_explain_held(&r->text, &r->control->context.catalog, s, e.to);
+    edges_explain_ignored(&cmd->text, &cmd->control->context.catalog, s, e.to);
     return true;
 }
 
-static void warn_of_references(struct draft *r, const struct apply *request)
+static void warn_of_references(struct draft *cmd, const struct apply *request)
 {
-    const struct catalog *c = &r->control->context.catalog;
+    const struct catalog *c = &cmd->control->context.catalog;
     uint32_t warnings = 0;
     struct reference ref;
 
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
-        const struct service *s = catalog_named(c, spec->name);
+        const struct service *s = catalog_find_current(c, spec->name);
         uint32_t at = 0;
 
         while (warnings < WARNINGS_MAX && references_next(spec, &at, &ref))
-            warnings += warn_of_reference(r, spec, &ref);
+            warnings += warn_of_reference(cmd, spec, &ref);
         for (uint32_t j = 0; s && warnings < WARNINGS_MAX && j < spec->needs_n; j++)
-            warnings += warn_of_ignored_edge(r, s, edges_at(c, s, spec, j));
+            warnings += warn_of_ignored_edge(cmd, s, edges_at(c, s, spec, j));
     }
 }
 
-static void execute_apply(struct draft *r, const struct apply *request)
+static void execute_apply(struct draft *cmd, const struct apply *request)
 {
     struct validate_error why = {0};
     struct deploy d = {0};
 
-    if (are_names_available(r, request) &&
-        deploy_prepare(&d, &r->control->context, r->turn, r->in->permissions, request, r->services,
-                       &r->mem, &why) &&
-        deploy_write_stacks(r, &d, &why)) {
-        apply_all(r, &d.request);
-        deploy_finish(r, &d);
-        warn_of_references(r, request);
-        draft_accept(r);
+    if (are_names_available(cmd, request) &&
+        deploy_prepare(&d, &cmd->control->context, cmd->turn, cmd->in->permissions, request,
+                       cmd->services, &cmd->mem, &why) &&
+        deploy_write_stacks(cmd, &d, &why)) {
+        apply_all(cmd, &d.request);
+        deploy_finish(cmd, &d);
+        warn_of_references(cmd, request);
+        draft_accept(cmd);
     } else {
         if (why.service.len)
-            buf_printf(&r->text, BYTES_FMT ": ", BYTES_ARG(why.service));
-        buf_append(&r->text, why.text.data, why.text.len);
-        r->services_n = 0; /* The new services were not created. */
-        draft_reject(r, why.service);
+            buf_printf(&cmd->text, BYTES_FMT ": ", BYTES_ARG(why.service));
+        buf_append(&cmd->text, why.text.data, why.text.len);
+        cmd->services_n = 0; /* The new services were not created. */
+        draft_reject(cmd, why.service);
     }
     deploy_deinit(&d);
     buf_deinit(&why.text);
 }
 
-static void set_meta(struct draft *r, const struct command_meta *meta, const struct ulid *cause)
+static void set_meta(struct draft *cmd, const struct command_meta *meta, const struct ulid *cause)
 {
-    r->meta = *meta;
+    cmd->meta = *meta;
     if (ulid_is_zero(&meta->cause))
-        r->meta.cause = *cause;
+        cmd->meta.cause = *cause;
     if (meta->step.len)
-        draft_arg(r, "step", meta->step);
+        draft_add_arg(cmd, "step", meta->step);
 }
 
 void command_run_apply(struct control *c, struct turn *t, const struct incoming *in,
                        const struct apply *request, const struct command_meta *meta)
 {
-    struct draft r;
+    struct draft cmd;
 
-    draft_begin(&r, c, t, in, &request->id, COMMAND_KIND_APPLY, &request->ack, request->specs_n);
-    set_meta(&r, meta, &request->cause);
+    draft_begin(&cmd, c, t, in, &request->id, COMMAND_KIND_APPLY, &request->ack, request->specs_n);
+    set_meta(&cmd, meta, &request->cause);
     if (request->deployment)
-        draft_arg(&r, "stack", request->deployment->stack);
+        draft_add_arg(&cmd, "stack", request->deployment->stack);
     for (uint32_t k = 0; k < request->specs_n; k++) {
-        const struct service *s = catalog_named(&c->context.catalog, request->specs[k].name);
-        struct ulid id = s ? s->id : draft_derive(&r.id, DERIVED_SERVICE, k);
+        const struct service *s = catalog_find_current(&c->context.catalog, request->specs[k].name);
+        struct ulid id = s ? s->id : draft_derive_id(&cmd.id, DERIVED_SERVICE, k);
 
-        draft_service(&r, &id);
-        draft_arg(&r, "service", request->specs[k].name);
+        draft_add_service(&cmd, &id);
+        draft_add_arg(&cmd, "service", request->specs[k].name);
         if (request->specs[k].container.image.len)
-            draft_arg(
-                &r, "image",
-                image_reference_plain(image_reference_of(&request->specs[k].container, &r.mem)));
+            draft_add_arg(&cmd, "image",
+                          image_reference_strip_login(
+                              image_reference_of(&request->specs[k].container, &cmd.mem)));
     }
     struct apply confined = *request;
 
     confined.specs =
-        confining_apply(&c->context.catalog, t, in, request->specs, request->specs_n, &r.mem);
+        confining_apply(&c->context.catalog, t, in, request->specs, request->specs_n, &cmd.mem);
     confined.specs = spec_claims_apply(
         &(struct spec_claims){
-            .catalog = &c->context.catalog, .turn = t, .who = in->permissions, .mem = &r.mem},
+            .catalog = &c->context.catalog, .turn = t, .who = in->permissions, .mem = &cmd.mem},
         confined.specs, confined.specs_n);
-    if (draft_admit(&r))
-        execute_apply(&r, &confined);
-    draft_deinit(&r);
+    if (draft_admit(&cmd))
+        execute_apply(&cmd, &confined);
+    draft_deinit(&cmd);
 }
 
 void command_apply(struct control *c, struct turn *t, const struct incoming *in)
@@ -212,7 +213,7 @@ void command_apply(struct control *c, struct turn *t, const struct incoming *in)
     struct wire_error err;
 
     if (apply_decode(&request, in->payload, &mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else
         command_run_apply(c, t, in, &request, &(struct command_meta){0});
     arena_deinit(&mem);
@@ -221,254 +222,255 @@ void command_apply(struct control *c, struct turn *t, const struct incoming *in)
 /* -- change -- */
 
 /* Returns the service's autoscaling settings, or NULL if its count is fixed. */
-static const struct scale_spec *autoscaling_of(const struct draft *r, const struct service *s)
+static const struct scale_spec *autoscaling_of(const struct draft *cmd, const struct service *s)
 {
-    const struct service_spec *spec = service_spec(&r->control->context.catalog, s);
+    const struct service_spec *spec = service_spec(&cmd->control->context.catalog, s);
 
     return spec && spec->scale.max ? &spec->scale : NULL;
 }
 
-static bool has_directory_volume(const struct draft *r, const struct service *s)
+static bool has_directory_volume(const struct draft *cmd, const struct service *s)
 {
-    const struct catalog *c = &r->control->context.catalog;
+    const struct catalog *c = &cmd->control->context.catalog;
     const struct service_spec *spec = service_spec(c, s);
 
     return spec_pools_directory(spec) || volumes_directory_of(&c->volumes, spec);
 }
 
-static bool scale_service(struct draft *r, const struct service *s, const struct change *request)
+static bool scale_service(struct draft *cmd, const struct service *s, const struct change *request)
 {
-    const struct scale_spec *scaling = autoscaling_of(r, s);
+    const struct scale_spec *scaling = autoscaling_of(cmd, s);
     struct ulid id = s->id;
 
-    if (service_every_host(s)) {
-        buf_str(&r->text, "it runs once on every host: its count cannot be set");
+    if (service_is_per_host(s)) {
+        buf_str(&cmd->text, "it runs once on every host: its count cannot be set");
         return false;
     }
     if (request->count > VALIDATE_COUNT_MAX) {
-        buf_printf(&r->text, "a count is at most %u", VALIDATE_COUNT_MAX);
+        buf_printf(&cmd->text, "a count is at most %u", VALIDATE_COUNT_MAX);
         return false;
     }
-    if (request->count > 1 && has_directory_volume(r, s)) {
+    if (request->count > 1 && has_directory_volume(cmd, s)) {
         buf_str(
-            &r->text,
+            &cmd->text,
             "its data directory has copies or snapshots, which support only one replica: remove those keys first");
         return false;
     }
     if (scaling && (request->count < scaling->min || request->count > scaling->max)) {
         buf_printf(
-            &r->text,
+            &cmd->text,
             "`scale:` in its file allows %u to %u instances, so autoscaling would revert a count of %u",
             scaling->min, scaling->max, request->count);
         return false;
     }
-    buf_printf(&r->text, BYTES_FMT ": from %u to %u", BYTES_ARG(request->service),
+    buf_printf(&cmd->text, BYTES_FMT ": from %u to %u", BYTES_ARG(request->service),
                s->has_count ? s->count.count : 0, request->count);
     if (request->why.len)
-        buf_printf(&r->text, ", " BYTES_FMT, BYTES_ARG(request->why));
+        buf_printf(&cmd->text, ", " BYTES_FMT, BYTES_ARG(request->why));
     else if (scaling)
-        buf_str(&r->text, "; autoscaling continues from this count");
-    draft_put_count(r, &id, request->count, /* every_host= */ false);
+        buf_str(&cmd->text, "; autoscaling continues from this count");
+    draft_put_count(cmd, &id, request->count, /* every_host= */ false);
     return true;
 }
 
-static bool restart_service(struct draft *r, const struct service *s, const struct change *request)
+static bool restart_service(struct draft *cmd, const struct service *s,
+                            const struct change *request)
 {
     struct ulid id = s->id;
     struct service_row row = s->row;
 
     if (request->slot.len)
-        return restart_instance_in_slot(r, s, request);
+        return restart_instance_in_slot(cmd, s, request);
     if (s->row.desired != DESIRED_RUNNING) {
-        buf_str(&r->text, "it is stopped: start it");
+        buf_str(&cmd->text, "it is stopped: start it");
         return false;
     }
     row.name = request->service;
-    row.spec = service_applied(s);
-    row.served = revise_served(r, s);
-    row.restart_stamp = desire_restart_stamp(r, s);
-    draft_put_service(r, &id, &row);
-    draft_report(r, "restarts", request->service);
+    row.spec = service_applied_version(s);
+    row.served = revise_health_baseline(cmd, s);
+    row.restart_stamp = desire_next_restart_stamp(cmd, s);
+    draft_put_service(cmd, &id, &row);
+    draft_report(cmd, "restarts", request->service);
     return true;
 }
 
-static bool start_service(struct draft *r, const struct service *s, const struct change *request)
+static bool start_service(struct draft *cmd, const struct service *s, const struct change *request)
 {
-    const struct service_spec *spec = service_spec(&r->control->context.catalog, s);
+    const struct service_spec *spec = service_spec(&cmd->control->context.catalog, s);
     struct ulid id = s->id;
 
-    draft_report(r, s->row.desired == DESIRED_RUNNING ? "not stopped:" : "starts",
+    draft_report(cmd, s->row.desired == DESIRED_RUNNING ? "not stopped:" : "starts",
                  request->service);
     for (uint32_t k = 0; spec && k < spec->needs_n; k++) {
-        const struct service *need = catalog_find(&r->control->context.catalog, spec->needs[k]);
+        const struct service *need = catalog_find(&cmd->control->context.catalog, spec->needs[k]);
 
-        if (!need || !service_active(&r->control->context.catalog, need))
-            buf_printf(&r->text, "; it waits for " BYTES_FMT ", which is stopped",
+        if (!need || !service_is_active(&cmd->control->context.catalog, need))
+            buf_printf(&cmd->text, "; it waits for " BYTES_FMT ", which is stopped",
                        BYTES_ARG(spec->needs[k]));
     }
-    desire_set(r, &id, DESIRED_RUNNING);
+    desire_set_state(cmd, &id, DESIRED_RUNNING);
     return true;
 }
 
-static bool change_service(struct draft *r, const struct service *s, const struct change *request)
+static bool change_service(struct draft *cmd, const struct service *s, const struct change *request)
 {
     bool forced = request->kind == COMMAND_KIND_RM && (request->force || request->purge);
 
     if (!bytes_equal(s->row.name, request->service)) {
-        buf_printf(&r->text, BYTES_FMT " was renamed to " BYTES_FMT ": use that name",
+        buf_printf(&cmd->text, BYTES_FMT " was renamed to " BYTES_FMT ": use that name",
                    BYTES_ARG(request->service), BYTES_ARG(s->row.name));
         return false;
     }
     if (s->row.desired == DESIRED_REMOVED && !forced) {
-        buf_str(&r->text, "it is being removed");
+        buf_str(&cmd->text, "it is being removed");
         return false;
     }
     if (s->job && (request->kind == COMMAND_KIND_SCALE || request->kind == COMMAND_KIND_RESTART)) {
-        buf_str(&r->text, "it is a job, which runs on its schedule: `kith run` starts a run now");
+        buf_str(&cmd->text, "it is a job, which runs on its schedule: `kith run` starts a run now");
         return false;
     }
     switch (request->kind) {
     case COMMAND_KIND_SCALE:
-        return scale_service(r, s, request);
+        return scale_service(cmd, s, request);
     case COMMAND_KIND_STOP:
     case COMMAND_KIND_RM:
-        return desire_stop_or_remove(r, s, request);
+        return desire_stop_or_remove(cmd, s, request);
     case COMMAND_KIND_START:
-        return start_service(r, s, request);
+        return start_service(cmd, s, request);
     case COMMAND_KIND_RESTART:
-        return restart_service(r, s, request);
+        return restart_service(cmd, s, request);
     case COMMAND_KIND_ROLLBACK:
-        return revise_roll_back(r, s, &request->version, request->with_data);
+        return revise_roll_back(cmd, s, &request->version, request->with_data);
     case COMMAND_KIND_RENAME:
-        if (!rename_validate(r, s, request->name))
+        if (!rename_validate(cmd, s, request->name))
             return false;
-        rename_service(r, s, request->name);
+        rename_service(cmd, s, request->name);
         return true;
     case COMMAND_KIND_RESIZE:
-        return resize_service(r, s, request);
+        return resize_service(cmd, s, request);
     default:
-        buf_str(&r->text, "this operation does not apply to a service");
+        buf_str(&cmd->text, "this operation does not apply to a service");
         return false;
     }
 }
 
-static void put_halt(struct draft *r)
+static void write_halt_row(struct draft *cmd)
 {
-    struct halt_row row = {.command = r->id, .at_ms = r->turn->wall_us / KITH_MS};
+    struct halt_row row = {.command = cmd->id, .at_ms = cmd->turn->wall_us / KITH_MS};
     struct buf value = {0};
 
     halt_row_encode(&value, &row);
-    (void)context_put(&r->control->context, r->turn, TABLE_ID_CLUSTER, bytes_str(HALT_KEY),
+    (void)context_put(&cmd->control->context, cmd->turn, TABLE_ID_CLUSTER, bytes_str(HALT_KEY),
                       buf_bytes(&value),
                       /* major= */ 0);
     buf_deinit(&value);
 }
 
-static void stop_all(struct draft *r, const struct change *request)
+static void stop_all(struct draft *cmd, const struct change *request)
 {
     struct service *s;
 
     if (request->daemons) {
-        buf_str(&r->text,
+        buf_str(&cmd->text,
                 "the cluster is stopping: all services, dependents first, then the daemons");
-        put_halt(r);
+        write_halt_row(cmd);
         return;
     }
-    buf_str(&r->text, "stops all services, dependents first");
-    SERVICES_FOREACH(s, &r->control->context.catalog)
+    buf_str(&cmd->text, "stops all services, dependents first");
+    SERVICES_FOREACH(s, &cmd->control->context.catalog)
     {
         struct ulid id = s->id;
 
-        if (!service_active(&r->control->context.catalog, s))
+        if (!service_is_active(&cmd->control->context.catalog, s))
             continue;
-        if (r->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
-            draft_service(r, &id);
-        desire_set(r, &id, DESIRED_STOPPED);
+        if (cmd->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
+            draft_add_service(cmd, &id);
+        desire_set_state(cmd, &id, DESIRED_STOPPED);
     }
 }
 
 /* Returns false, without executing the request, if change_service() is responsible for it. */
-static bool execute_cluster_change(struct draft *r, const struct change *request)
+static bool execute_cluster_change(struct draft *cmd, const struct change *request)
 {
     switch (request->kind) {
     case COMMAND_KIND_STOP_ALL:
-        stop_all(r, request);
-        draft_accept(r);
+        stop_all(cmd, request);
+        draft_accept(cmd);
         return true;
     case COMMAND_KIND_UNDO:
         if (ulid_is_zero(&request->command))
-            undo_conflict(r, request->conflict);
+            undo_conflict(cmd, request->conflict);
         else
-            revert_command(r, &request->command, request->force);
+            revert_command(cmd, &request->command, request->force);
         return true;
     case COMMAND_KIND_COLLECT:
-        stale_collect(r);
+        stale_collect(cmd);
         return true;
     case COMMAND_KIND_MIGRATE:
-        rename_migrate(r);
+        rename_migrate(cmd);
         return true;
     default:
-        return relocation_execute(r, request);
+        return relocation_execute(cmd, request);
     }
 }
 
-static void execute_change(struct draft *r, const struct change *request)
+static void execute_change(struct draft *cmd, const struct change *request)
 {
-    const struct service *s = catalog_find(&r->control->context.catalog, request->service);
+    const struct service *s = catalog_find(&cmd->control->context.catalog, request->service);
 
-    if (execute_cluster_change(r, request))
+    if (execute_cluster_change(cmd, request))
         return;
-    if (!s && request->kind == COMMAND_KIND_RM && desire_remove_leftovers(r, request)) {
-        draft_accept(r);
+    if (!s && request->kind == COMMAND_KIND_RM && desire_remove_leftovers(cmd, request)) {
+        draft_accept(cmd);
         return;
     }
     if (!s) {
-        turn_fail(r->turn, r->in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,
+        turn_fail(cmd->turn, cmd->in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,
                   BYTES_ARG(request->service));
         return;
     }
-    draft_service(r, &s->id);
-    if (!draft_is_remote(r, request->service) && change_service(r, s, request))
-        draft_accept(r);
+    draft_add_service(cmd, &s->id);
+    if (!draft_is_standby_service(cmd, request->service) && change_service(cmd, s, request))
+        draft_accept(cmd);
     else
-        draft_reject(r, request->service);
+        draft_reject(cmd, request->service);
 }
 
-static void record_id_arg(struct draft *r, const char *name, const struct ulid *id)
+static void record_id_arg(struct draft *cmd, const char *name, const struct ulid *id)
 {
-    draft_arg(r, name, arena_bytes(&r->mem, bytes_str(ulid_text(id).s)));
+    draft_add_arg(cmd, name, arena_bytes(&cmd->mem, bytes_str(ulid_text(id).s)));
 }
 
-static void record_args(struct draft *r, const struct change *request)
+static void record_args(struct draft *cmd, const struct change *request)
 {
     if (request->service.len)
-        draft_arg(r, "service", request->service);
+        draft_add_arg(cmd, "service", request->service);
     if (request->kind == COMMAND_KIND_SCALE)
-        draft_arg(r, "count", bytes_str(arena_printf(&r->mem, "%u", request->count)));
+        draft_add_arg(cmd, "count", bytes_str(arena_printf(&cmd->mem, "%u", request->count)));
     if (request->kind == COMMAND_KIND_UNDO && ulid_is_zero(&request->command))
-        draft_arg(r, "conflict", undo_format_id(&r->mem, request->conflict));
+        draft_add_arg(cmd, "conflict", undo_format_id(&cmd->mem, request->conflict));
     if (!ulid_is_zero(&request->command))
-        record_id_arg(r, "command", &request->command);
+        record_id_arg(cmd, "command", &request->command);
     if (request->name.len)
-        draft_arg(r, "name", request->name);
+        draft_add_arg(cmd, "name", request->name);
     if (request->slot.len)
-        draft_arg(r, "slot", request->slot);
+        draft_add_arg(cmd, "slot", request->slot);
     if (request->node.len)
-        draft_arg(r, "node", request->node);
+        draft_add_arg(cmd, "node", request->node);
     if (request->empty)
-        draft_arg(r, "empty", bytes_str("true"));
+        draft_add_arg(cmd, "empty", bytes_str("true"));
     if (request->kind == COMMAND_KIND_DROP_DATA)
-        record_id_arg(r, "data", &request->data);
+        record_id_arg(cmd, "data", &request->data);
     if (request->cascade)
-        draft_arg(r, "cascade", bytes_str("true"));
+        draft_add_arg(cmd, "cascade", bytes_str("true"));
     if (request->force)
-        draft_arg(r, "force", bytes_str("true"));
+        draft_add_arg(cmd, "force", bytes_str("true"));
     if (request->purge)
-        draft_arg(r, "purge", bytes_str("true"));
+        draft_add_arg(cmd, "purge", bytes_str("true"));
     if (request->with_data)
-        draft_arg(r, "with_data", bytes_str("true"));
+        draft_add_arg(cmd, "with_data", bytes_str("true"));
     if (request->why.len)
-        draft_arg(r, "why", request->why);
+        draft_add_arg(cmd, "why", request->why);
 }
 
 /* Returns the kind to record, which members that run older versions must be able to read. */
@@ -483,21 +485,21 @@ static enum command_kind recorded_kind(enum command_kind kind, uint32_t feature)
 void command_run_change(struct control *c, struct turn *t, const struct incoming *in,
                         const struct change *request, const struct command_meta *meta)
 {
-    uint32_t feature = members_feature(c->context.catalog.members);
+    uint32_t feature = members_feature_level(c->context.catalog.members);
     enum command_kind kind = recorded_kind(request->kind, feature);
-    struct draft r;
+    struct draft cmd;
 
     if (kind >= COMMAND_KIND_RENAME && feature < FEATURE_BATCHES) {
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "some hosts run an earlier version: upgrade them first");
         return;
     }
-    draft_begin(&r, c, t, in, &request->id, kind, &request->ack, COMMAND_ROW_SERVICES_MAX_ITEMS);
-    set_meta(&r, meta, &request->cause);
-    record_args(&r, request);
-    if (draft_admit(&r))
-        execute_change(&r, request);
-    draft_deinit(&r);
+    draft_begin(&cmd, c, t, in, &request->id, kind, &request->ack, COMMAND_ROW_SERVICES_MAX_ITEMS);
+    set_meta(&cmd, meta, &request->cause);
+    record_args(&cmd, request);
+    if (draft_admit(&cmd))
+        execute_change(&cmd, request);
+    draft_deinit(&cmd);
 }
 
 void command_change(struct control *c, struct turn *t, const struct incoming *in)
@@ -507,7 +509,7 @@ void command_change(struct control *c, struct turn *t, const struct incoming *in
     struct wire_error err;
 
     if (change_decode(&request, in->payload, &mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else
         command_run_change(c, t, in, &request, &(struct command_meta){0});
     arena_deinit(&mem);

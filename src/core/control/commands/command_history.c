@@ -13,8 +13,9 @@
 
 /* Decodes one history entry. On the wire, an entry is a command_step, while a step of a batch is a command_part.
  * Returns false if the row is invalid or belongs to another command. */
-static bool read_step(const struct context *c, const struct row *row, const struct ulid *command,
-                      struct command_step *ret, struct arena *mem)
+static bool read_history_entry(const struct context *c, const struct row *row,
+                               const struct ulid *command, struct command_step *ret,
+                               struct arena *mem)
 {
     struct command_event_row event;
     struct wire_error err;
@@ -36,7 +37,8 @@ static bool read_step(const struct context *c, const struct row *row, const stru
 }
 
 /* Stable insertion sort by time. */
-static void insert_step(struct command_step *steps, uint32_t n, const struct command_step *step)
+static void insert_history_entry(struct command_step *steps, uint32_t n,
+                                 const struct command_step *step)
 {
     uint32_t k = n;
 
@@ -62,9 +64,9 @@ static void read_history(const struct context *c, const struct state *state,
         for (const struct row *row = state_first(state, TABLE_ID_COMMAND_EVENT, p); row;
              row = state_next(state, row, p)) {
             if (info->history_n == COMMAND_INFO_HISTORY_MAX_ITEMS ||
-                !read_step(c, row, &info->id, &step, mem))
+                !read_history_entry(c, row, &info->id, &step, mem))
                 continue;
-            insert_step(steps, info->history_n++, &step);
+            insert_history_entry(steps, info->history_n++, &step);
         }
     }
     for (uint32_t k = 0; k < info->history_n; k++) {
@@ -134,14 +136,14 @@ static void describe_waiting(const struct submit_batch *batch, uint32_t k, struc
     const struct batch_step *step = &batch->steps[k];
     struct buf text = {0};
 
-    buf_printf(&text, "%s waits for", batch_step_name(batch, k, mem));
+    buf_printf(&text, "%s waits for", batch_describe_step(batch, k, mem));
     for (uint32_t j = 0; j < step->after_n; j++)
         buf_printf(&text, "%s " BYTES_FMT, j ? "," : "", BYTES_ARG(step->after[j]));
     for (uint32_t j = 0; j < step->depends_n; j++)
         buf_printf(&text, "%s %s", j || step->after_n ? "," : "", ulid_text(&step->depends[j]).s);
     buf_str(&text, step->after_n || step->depends_n ? "" : " the executor");
     ret->name = step->name;
-    ret->why = wire_text_make(mem, buf_bytes(&text), COMMAND_PART_WHY_MAX);
+    ret->why = wire_text_sanitize(mem, buf_bytes(&text), COMMAND_PART_WHY_MAX);
     buf_deinit(&text);
 }
 
@@ -157,11 +159,11 @@ static void describe_started(const struct command_info *step, struct command_par
     }
     ret->why = arena_bytes(mem, why);
     if (step->args_n && bytes_equal_str(step->args[0].key, "step"))
-        ret->name = wire_text_make(mem, step->args[0].value, COMMAND_PART_NAME_MAX);
+        ret->name = wire_text_sanitize(mem, step->args[0].value, COMMAND_PART_NAME_MAX);
 }
 
-static void read_steps(const struct context *c, const struct state *state,
-                       struct command_info *info, struct arena *mem)
+static void read_batch_steps(const struct context *c, const struct state *state,
+                             struct command_info *info, struct arena *mem)
 {
     struct arena scratch = {0};
     struct command_row command;
@@ -176,7 +178,7 @@ static void read_steps(const struct context *c, const struct state *state,
     for (uint32_t k = 0; k < command.steps; k++) {
         struct command_info step;
 
-        parts[k].id = draft_derive(&info->id, DERIVED_STEP, k);
+        parts[k].id = draft_derive_id(&info->id, DERIVED_STEP, k);
         if (command_read_info(c, state, &parts[k].id, &step, &scratch))
             describe_started(&step, &parts[k], mem);
         else if (open && k < row.batch.steps_n)
@@ -225,7 +227,7 @@ static void read_by_id(const struct context *c, const struct state *state, const
     response->commands = info;
     response->commands_n = command_read_info(c, state, id, info, mem);
     if (response->commands_n && info->kind == COMMAND_KIND_BATCH)
-        read_steps(c, state, info, mem);
+        read_batch_steps(c, state, info, mem);
 }
 
 void answer_commands(struct context *c, struct turn *t, const struct incoming *in)
@@ -237,7 +239,7 @@ void answer_commands(struct context *c, struct turn *t, const struct incoming *i
     struct wire_error err;
 
     if (get_commands_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         arena_deinit(&mem);
         return;
     }

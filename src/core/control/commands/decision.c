@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#define STAMP_KEEP (10 * KITH_MIN) /* By then every live host has received the row. */
+#define STAMP_TTL (10 * KITH_MIN) /* By then every live host has received the row. */
 
 struct decision_row decision_read(const struct state *state, struct arena *mem)
 {
@@ -33,7 +33,7 @@ static bool is_recent(const struct service_stamp *s, const struct turn *t)
 {
     kith_time at_us = hlc_wall_us(s->stamp);
 
-    return at_us + STAMP_KEEP > t->wall_us && at_us / KITH_MS > state_collected(t->state);
+    return at_us + STAMP_TTL > t->wall_us && at_us / KITH_MS > state_collected_ms(t->state);
 }
 
 bool decision_lacks_rows(const struct decision_row *d, const struct turn *t)

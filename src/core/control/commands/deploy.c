@@ -132,7 +132,7 @@ static bool seal_bundle(const struct preparation *p, struct service_spec *spec,
         return true;
     }
     if (!d->key.name.len)
-        d->key = bundles_key(p->c, p->t, &d->stacks[0], p->mem);
+        d->key = bundles_choose_key(p->c, p->t, &d->stacks[0], p->mem);
     return bundles_seal(&spec->sealed, p->t, &d->key, spec->stack.name, bundle, p->mem) ||
            refuse_deploy(p, spec->name,
                          "its environment, arguments and secrets exceed %u KiB together",
@@ -153,7 +153,7 @@ static bool fits_a_row(const struct wire_struct *type, const void *value)
 static bool join_stack(const struct preparation *p, struct service_spec *spec,
                        const struct service_spec *current, const struct bundle *bundle)
 {
-    if (!stack_name_ok(spec->stack.name))
+    if (!stack_name_is_valid(spec->stack.name))
         return refuse_deploy(p, spec->name, STACK_NAME_RULE);
     if (!spec->stack.service.len ||
         !bytes_equal(spec->name, stack_full_name(p->mem, spec->stack.name, spec->stack.service)))
@@ -183,7 +183,7 @@ static void keep_digest(struct container_spec *next, const struct container_spec
 static bool prepare_service(const struct preparation *p, struct service_spec *spec,
                             const struct bundle *bundle)
 {
-    const struct service *s = catalog_named(&p->c->catalog, spec->name);
+    const struct service *s = catalog_find_current(&p->c->catalog, spec->name);
     const struct service_spec *current = s ? service_spec(&p->c->catalog, s) : NULL;
 
     if (s && !current && spec->stack.name.len)
@@ -226,10 +226,11 @@ static struct stack_names list_stack_services(const struct context *c, const str
                                               struct bytes stack, const struct apply *request,
                                               struct arena *mem)
 {
-    struct stack_names all = stack_owned(t->state, STACK_SERVICE, stack, mem), ret = {all.items, 0};
+    struct stack_names all = stack_list_owned(t->state, STACK_SERVICE, stack, mem),
+                       ret = {all.items, 0};
 
     for (uint32_t k = 0; k < all.count; k++) {
-        const struct service *s = catalog_named(&c->catalog, all.items[k]);
+        const struct service *s = catalog_find_current(&c->catalog, all.items[k]);
         const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
 
         if (spec && bytes_equal(spec->stack.name, stack) && s->row.desired != DESIRED_REMOVED &&
@@ -245,8 +246,8 @@ static bool may_remove(const struct catalog *c, const struct authority_subject *
                        struct buf *why)
 {
     for (uint32_t k = 0; k < names.count; k++) {
-        const struct service *s = catalog_named(c, names.items[k]);
-        struct graph_ids users = validate_dependents(c, s, /* remove= */ true, mem);
+        const struct service *s = catalog_find_current(c, names.items[k]);
+        struct graph_ids users = validate_list_dependents(c, s, /* remove= */ true, mem);
 
         for (size_t j = 0; j < users.count; j++) {
             const struct service *user = catalog_get(c, &users.ids[j]);
@@ -295,21 +296,21 @@ static bool prepare_deployment(const struct preparation *p, const struct apply *
 /* Searches depth first through depends_on, among the services of the request. visited[k] is 1 while service k is on
  * the search path, then 2. */
 static bool has_no_cycle(const struct preparation *p, const struct apply *request, uint32_t k,
-                         uint8_t *marks)
+                         uint8_t *visited)
 {
     const struct service_spec *spec = &request->specs[k];
 
-    if (marks[k])
-        return marks[k] == 2 || refuse_deploy(p, spec->name, "its depends_on leads back to it");
-    marks[k] = 1;
+    if (visited[k])
+        return visited[k] == 2 || refuse_deploy(p, spec->name, "its depends_on leads back to it");
+    visited[k] = 1;
     for (uint32_t d = 0; d < spec->depends_on_n; d++) {
         for (uint32_t j = 0; j < request->specs_n; j++) {
             if (bytes_equal(request->specs[j].name, spec->depends_on[d].service) &&
-                !has_no_cycle(p, request, j, marks))
+                !has_no_cycle(p, request, j, visited))
                 return false;
         }
     }
-    marks[k] = 2;
+    visited[k] = 2;
     return true;
 }
 
@@ -318,7 +319,7 @@ bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
                     const struct ulid *ids, struct arena *mem, struct validate_error *err)
 {
     struct service_spec *specs = arena_array(mem, request->specs_n, sizeof(*specs));
-    uint8_t *marks = arena_array(mem, request->specs_n, sizeof(*marks));
+    uint8_t *visited = arena_array(mem, request->specs_n, sizeof(*visited));
     const struct deployment *d = request->deployment;
     struct preparation p = {ret, c, t, who, mem, err};
 
@@ -333,7 +334,7 @@ bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
         return false;
     for (uint32_t k = 0; k < request->specs_n; k++) {
         specs[k] = request->specs[k];
-        if (!has_no_cycle(&p, request, k, marks) ||
+        if (!has_no_cycle(&p, request, k, visited) ||
             !prepare_service(&p, &specs[k], d ? &d->bundles[k] : NULL))
             return false;
     }
@@ -347,35 +348,35 @@ void deploy_deinit(struct deploy *d)
 
 /* ---- writing ---- */
 
-static void write_ownership(struct draft *r, const struct service_spec *spec)
+static void write_ownership(struct draft *cmd, const struct service_spec *spec)
 {
-    struct context *c = &r->control->context;
+    struct context *c = &cmd->control->context;
     struct stack_row owner = {.name = spec->stack.name};
 
     if (!owner.name.len) { /* a stack's removed service may have had this name */
-        stack_row_delete(c, r->turn, STACK_SERVICE, spec->name);
+        stack_row_delete(c, cmd->turn, STACK_SERVICE, spec->name);
         return;
     }
-    stack_row_put(c, r->turn, STACK_SERVICE, spec->name, &owner);
+    stack_row_put(c, cmd->turn, STACK_SERVICE, spec->name, &owner);
     for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
         const struct mount_spec *m = &spec->container.mounts[k];
 
         if (m->kind == MOUNT_KIND_VOLUME && !m->must_exist)
-            stack_row_put(c, r->turn, STACK_VOLUME, m->volume, &owner);
+            stack_row_put(c, cmd->turn, STACK_VOLUME, m->volume, &owner);
     }
     for (uint32_t k = 0; k < spec->network.networks_n; k++) {
         if (!spec->network.networks[k].external &&
-            !stack_owner(r->turn->state, STACK_NETWORK, spec->network.networks[k].name, &r->mem)
+            !stack_owner(cmd->turn->state, STACK_NETWORK, spec->network.networks[k].name, &cmd->mem)
                  .len)
-            stack_row_put(c, r->turn, STACK_NETWORK, spec->network.networks[k].name, &owner);
+            stack_row_put(c, cmd->turn, STACK_NETWORK, spec->network.networks[k].name, &owner);
     }
 }
 
-bool deploy_write_stacks(struct draft *r, struct deploy *d, struct validate_error *err)
+bool deploy_write_stacks(struct draft *cmd, struct deploy *d, struct validate_error *err)
 {
-    struct context *c = &r->control->context;
+    struct context *c = &cmd->control->context;
 
-    if (d->key.fresh && !bundles_store_key(c, r->turn, &d->key, &d->stacks[0])) {
+    if (d->key.fresh && !bundles_store_key(c, cmd->turn, &d->key, &d->stacks[0])) {
         buf_str(&err->text, "this host cannot store the stack's key: check its clock");
         return false;
     }
@@ -383,17 +384,17 @@ bool deploy_write_stacks(struct draft *r, struct deploy *d, struct validate_erro
         struct stack_row *row = &d->stacks[k];
 
         if (d->request.deployment || !row->deployed_ms) {
-            row->deployed_ms = r->turn->wall_us / KITH_MS;
-            row->deployed_by = wire_text_clip(r->in->who.name, STACK_ROW_DEPLOYED_BY_MAX);
+            row->deployed_ms = cmd->turn->wall_us / KITH_MS;
+            row->deployed_by = wire_text_clip(cmd->in->who.name, STACK_ROW_DEPLOYED_BY_MAX);
         }
-        stack_row_put(c, r->turn, STACK_ITSELF, row->name, row);
+        stack_row_put(c, cmd->turn, STACK_ITSELF, row->name, row);
     }
     for (uint32_t k = 0; k < d->request.specs_n; k++)
-        write_ownership(r, &d->request.specs[k]);
+        write_ownership(cmd, &d->request.specs[k]);
     return true;
 }
 
-bool deploy_revives(const struct service *s)
+bool deploy_should_restart(const struct service *s)
 {
     const struct instance *i;
     bool failed = false;
@@ -404,28 +405,28 @@ bool deploy_revives(const struct service *s)
            (!s->job && (failed || service_count_done(s, /* succeeded= */ false)));
 }
 
-static void revive_service(struct draft *r, const struct service *s)
+static void restart_service(struct draft *cmd, const struct service *s)
 {
     struct service_row row = s->row;
     struct ulid id = s->id;
 
-    row.name = arena_bytes(&r->mem, s->row.name);
-    row.spec = service_applied(s);
+    row.name = arena_bytes(&cmd->mem, s->row.name);
+    row.spec = service_applied_version(s);
     row.desired = DESIRED_RUNNING;
-    row.restart_stamp = desire_restart_stamp(r, s);
-    draft_report(r, "starts", row.name);
-    draft_put_service(r, &id, &row);
+    row.restart_stamp = desire_next_restart_stamp(cmd, s);
+    draft_report(cmd, "starts", row.name);
+    draft_put_service(cmd, &id, &row);
 }
 
-static void remove_services(struct draft *r, struct stack_names names)
+static void remove_services(struct draft *cmd, struct stack_names names)
 {
     for (uint32_t k = 0; k < names.count; k++) {
-        struct ulid id = catalog_named(&r->control->context.catalog, names.items[k])->id;
+        struct ulid id = catalog_find_current(&cmd->control->context.catalog, names.items[k])->id;
 
-        if (r->kind == COMMAND_KIND_RM && r->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
-            draft_service(r, &id);
-        draft_report(r, "removes", names.items[k]);
-        desire_set(r, &id, DESIRED_REMOVED);
+        if (cmd->kind == COMMAND_KIND_RM && cmd->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
+            draft_add_service(cmd, &id);
+        draft_report(cmd, "removes", names.items[k]);
+        desire_set_state(cmd, &id, DESIRED_REMOVED);
     }
 }
 
@@ -440,17 +441,17 @@ static uint32_t parse_slot(struct bytes text, uint32_t count)
 
 /* After `kith down` the data of a service's slots are still on their hosts. Each slot begins with a placement that
  * names them, so that it waits for that host instead of starting empty on another (placement/hold.h). */
-static void bind_slots_to_data(struct draft *r, const struct ulid *id,
+static void bind_slots_to_data(struct draft *cmd, const struct ulid *id,
                                const struct service_spec *spec)
 {
-    struct placement_row *slots = arena_array(&r->mem, spec->count, sizeof(*slots));
+    struct placement_row *slots = arena_array(&cmd->mem, spec->count, sizeof(*slots));
 
-    for (struct row row = {0}; state_walk(r->turn->state, TABLE_ID_DATA, &row);) {
+    for (struct row row = {0}; state_walk(cmd->turn->state, TABLE_ID_DATA, &row);) {
         struct wire_error err;
         struct data_row data;
         struct ulid lineage;
 
-        if (data_row_decode(&data, row.value, &r->mem, &err) || data.aside || data.arrives ||
+        if (data_row_decode(&data, row.value, &cmd->mem, &err) || data.aside || data.arrives ||
             !bytes_equal(data.service, spec->folder) ||
             parse_slot(data.slot, spec->count) == UINT32_MAX)
             continue;
@@ -459,7 +460,7 @@ static void bind_slots_to_data(struct draft *r, const struct ulid *id,
         memcpy(lineage.b, row.key.data + sizeof(lineage.b), sizeof(lineage.b));
         /* A lineage is the ULID of one history of a slot's data. The newest wins. */
         if (ulid_compare(&lineage, &slot->data) > 0) {
-            *slot = (struct placement_row){.cause = r->id, .data = lineage};
+            *slot = (struct placement_row){.cause = cmd->id, .data = lineage};
             memcpy(slot->data_node.b, row.key.data, sizeof(slot->data_node.b));
         }
     }
@@ -471,48 +472,48 @@ static void bind_slots_to_data(struct draft *r, const struct ulid *id,
             continue;
         placement_key_put(&key, id, &slot);
         placement_row_encode(&value, &slots[k]);
-        (void)context_put(&r->control->context, r->turn, TABLE_ID_PLACEMENT, buf_bytes(&key),
+        (void)context_put(&cmd->control->context, cmd->turn, TABLE_ID_PLACEMENT, buf_bytes(&key),
                           buf_bytes(&value), /* major= */ 1);
         buf_deinit(&key);
         buf_deinit(&value);
     }
 }
 
-void deploy_finish(struct draft *r, const struct deploy *d)
+void deploy_finish(struct draft *cmd, const struct deploy *d)
 {
     for (uint32_t k = 0; k < d->request.specs_n; k++) {
         const struct service_spec *spec = &d->request.specs[k];
-        const struct service *s = catalog_get(&r->control->context.catalog, &r->services[k]);
+        const struct service *s = catalog_get(&cmd->control->context.catalog, &cmd->services[k]);
 
         if (spec->stack.name.len && spec->data == DATA_KIND_STATE && !spec->every_host && s &&
-            !service_placements(s))
-            bind_slots_to_data(r, &r->services[k], spec);
+            !service_first_placement(s))
+            bind_slots_to_data(cmd, &cmd->services[k], spec);
     }
     if (!d->request.deployment)
         return;
     for (uint32_t k = 0; k < d->request.specs_n; k++) {
-        const struct service *s = catalog_get(&r->control->context.catalog, &r->services[k]);
+        const struct service *s = catalog_get(&cmd->control->context.catalog, &cmd->services[k]);
 
-        if (s && s->known && deploy_revives(s))
-            revive_service(r, s);
+        if (s && s->known && deploy_should_restart(s))
+            restart_service(cmd, s);
     }
     if (d->request.deployment->remove_orphans)
-        remove_services(r, d->orphans);
+        remove_services(cmd, d->orphans);
 }
 
 /* ---- down ---- */
 
 /* Counts the data directories of the stack's slots, and drops them if `drop` is set. */
-static uint32_t count_or_drop_data(struct draft *r, const struct ulid *stack_id, bool drop)
+static uint32_t count_or_drop_data(struct draft *cmd, const struct ulid *stack_id, bool drop)
 {
     struct buf names = {0};
     uint32_t count = 0;
 
-    for (struct row row = {0}; state_walk(r->turn->state, TABLE_ID_DATA, &row);) {
+    for (struct row row = {0}; state_walk(cmd->turn->state, TABLE_ID_DATA, &row);) {
         struct wire_error err;
         struct data_row data;
 
-        if (data_row_decode(&data, row.value, &r->mem, &err) ||
+        if (data_row_decode(&data, row.value, &cmd->mem, &err) ||
             !stack_has_data_name(stack_id, data.service))
             continue;
         buf_append(&names, data.service.data, data.service.len);
@@ -522,19 +523,19 @@ static uint32_t count_or_drop_data(struct draft *r, const struct ulid *stack_id,
     for (size_t at = 0; drop && at < names.len;) {
         struct bytes name = bytes_str((const char *)names.data + at);
 
-        (void)relocation_drop_all(r, name);
+        (void)relocation_drop_all(cmd, name);
         at += name.len + 1;
     }
     buf_deinit(&names);
     return count;
 }
 
-static void release_ownership(struct draft *r, enum stack_row_kind kind, struct bytes stack)
+static void release_ownership(struct draft *cmd, enum stack_row_kind kind, struct bytes stack)
 {
-    struct stack_names names = stack_owned(r->turn->state, kind, stack, &r->mem);
+    struct stack_names names = stack_list_owned(cmd->turn->state, kind, stack, &cmd->mem);
 
     for (uint32_t k = 0; k < names.count; k++)
-        stack_row_delete(&r->control->context, r->turn, kind, names.items[k]);
+        stack_row_delete(&cmd->control->context, cmd->turn, kind, names.items[k]);
 }
 
 /* Named volumes are removed by a majority, in a request of their own. */
@@ -551,36 +552,37 @@ static bool has_volumes(const struct catalog *c, struct bytes stack)
 
 /* The stack's row stays while services are stopping or data remain. `kith down` repeats the request when the
  * services are gone. */
-static void take_down(struct draft *r, const struct stack_row *stack, bool volumes)
+static void take_stack_down(struct draft *cmd, const struct stack_row *stack, bool volumes)
 {
-    struct context *c = &r->control->context;
-    struct stack_names members = list_stack_services(c, r->turn, stack->name, NULL, &r->mem);
+    struct context *c = &cmd->control->context;
+    struct stack_names members = list_stack_services(c, cmd->turn, stack->name, NULL, &cmd->mem);
 
-    if (!may_remove(&c->catalog, r->in->permissions, stack->name, members, &r->mem, &r->text)) {
-        draft_reject(r, (struct bytes){0});
+    if (!may_remove(&c->catalog, cmd->in->permissions, stack->name, members, &cmd->mem,
+                    &cmd->text)) {
+        draft_reject(cmd, (struct bytes){0});
         return;
     }
-    remove_services(r, members);
-    uint32_t slots = count_or_drop_data(r, &stack->id, volumes);
+    remove_services(cmd, members);
+    uint32_t slots = count_or_drop_data(cmd, &stack->id, volumes);
     bool keeps = (slots && !volumes) || has_volumes(&c->catalog, stack->name);
 
     if (volumes && slots)
-        r->altered.irreversible = "it removed data";
+        cmd->altered.irreversible = "it removed data";
     if (!members.count) {
-        release_ownership(r, STACK_NETWORK, stack->name);
-        draft_report(r, keeps ? "removed the services of" : "removed the stack", stack->name);
+        release_ownership(cmd, STACK_NETWORK, stack->name);
+        draft_report(cmd, keeps ? "removed the services of" : "removed the stack", stack->name);
     }
     if (!members.count && keeps)
-        buf_printf(&r->text,
+        buf_printf(&cmd->text,
                    "; its data is kept for the next deploy, and `kith down " BYTES_FMT
                    " --volumes` deletes it",
                    BYTES_ARG(stack->name));
     if (!members.count && !keeps) {
-        release_ownership(r, STACK_VOLUME, stack->name);
-        bundles_delete_keys(r->turn, stack->name);
-        stack_row_delete(c, r->turn, STACK_ITSELF, stack->name);
+        release_ownership(cmd, STACK_VOLUME, stack->name);
+        bundles_delete_keys(cmd->turn, stack->name);
+        stack_row_delete(c, cmd->turn, STACK_ITSELF, stack->name);
     }
-    draft_accept(r);
+    draft_accept(cmd);
 }
 
 void deploy_remove(struct control *c, struct turn *t, const struct incoming *in)
@@ -588,24 +590,24 @@ void deploy_remove(struct control *c, struct turn *t, const struct incoming *in)
     struct remove_stack request;
     struct stack_row stack;
     struct wire_error err;
-    struct draft r;
+    struct draft cmd;
 
     if (remove_stack_decode(&request, in->payload, /* mem= */ NULL, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         return;
     }
-    draft_begin(&r, c, t, in, &request.id, COMMAND_KIND_RM, &(struct ack){0},
+    draft_begin(&cmd, c, t, in, &request.id, COMMAND_KIND_RM, &(struct ack){0},
                 COMMAND_ROW_SERVICES_MAX_ITEMS);
-    draft_arg(&r, "stack", request.stack);
+    draft_add_arg(&cmd, "stack", request.stack);
     if (request.volumes)
-        draft_arg(&r, "volumes", bytes_str("true"));
-    if (!draft_admit(&r))
+        draft_add_arg(&cmd, "volumes", bytes_str("true"));
+    if (!draft_admit(&cmd))
         ; /* The response has been sent. */
-    else if (stack_row_get(t->state, STACK_ITSELF, request.stack, &stack, &r.mem))
-        take_down(&r, &stack, request.volumes);
+    else if (stack_row_get(t->state, STACK_ITSELF, request.stack, &stack, &cmd.mem))
+        take_stack_down(&cmd, &stack, request.volumes);
     else
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   "there is no stack " BYTES_FMT ": `kith stacks` lists them",
                   BYTES_ARG(request.stack));
-    draft_deinit(&r);
+    draft_deinit(&cmd);
 }

@@ -32,13 +32,13 @@ void deploy_deinit(struct deploy *d);
 
 /* Writes the stacks, their keys and their ownership rows. Call it before writing the services. Returns false if
  * nothing was written. */
-bool deploy_write_stacks(struct draft *r, struct deploy *d, struct validate_error *err);
+bool deploy_write_stacks(struct draft *cmd, struct deploy *d, struct validate_error *err);
 /* Call after writing the services. Binds new slots to retained data, starts stopped or exited services, and removes
  * orphans. */
-void deploy_finish(struct draft *r, const struct deploy *d);
+void deploy_finish(struct draft *cmd, const struct deploy *d);
 
 /* Whether a deploy starts this unchanged service again. */
-bool deploy_revives(const struct service *s);
+bool deploy_should_restart(const struct service *s);
 
 /* Handles a remove_stack request. */
 void deploy_remove(struct control *c, struct turn *t, const struct incoming *in);

@@ -12,18 +12,19 @@
 
 /* Returns a restart stamp that is later than the service's. It derives from the command id, so every host computes
  * the same value. */
-uint64_t desire_restart_stamp(const struct draft *r, const struct service *s);
-void desire_set(struct draft *r, const struct ulid *id, enum desired desired);
-void desire_create(struct draft *r, const struct service_spec *spec, const struct ulid *id,
-                   const struct ulid *spec_id, enum desired desired);
+uint64_t desire_next_restart_stamp(const struct draft *cmd, const struct service *s);
+void desire_set_state(struct draft *cmd, const struct ulid *id, enum desired desired);
+void desire_create_service(struct draft *cmd, const struct service_spec *spec,
+                           const struct ulid *id, const struct ulid *spec_id, enum desired desired);
 
 /* Deletes the service's rows as `force` does, even if other services need it. */
-void desire_remove_now(struct draft *r, const struct service *s);
+void desire_remove_now(struct draft *cmd, const struct service *s);
 /* Stops or removes a service, and with `cascade` its dependents. Returns false, with the reason in cmd->text, if
  * dependents prevent that. */
-bool desire_stop_or_remove(struct draft *r, const struct service *s, const struct change *request);
+bool desire_stop_or_remove(struct draft *cmd, const struct service *s,
+                           const struct change *request);
 /* Applies `force` and `purge` to a name or id that has no valid service. Returns false if there is nothing to
  * remove. */
-bool desire_remove_leftovers(struct draft *r, const struct change *request);
+bool desire_remove_leftovers(struct draft *cmd, const struct change *request);
 
 #endif

@@ -15,7 +15,7 @@
 #define REPEAT_KEY "host/known"
 #define NAME_GRACE (60 * KITH_SEC) /* How long a service row may lag behind its name row. */
 
-struct ulid draft_derive(const struct ulid *command, enum derived what, uint32_t index)
+struct ulid draft_derive_id(const struct ulid *command, enum derived what, uint32_t index)
 {
     uint8_t seed[6] = {(uint8_t)what,         (uint8_t)(index >> 24), (uint8_t)(index >> 16),
                        (uint8_t)(index >> 8), (uint8_t)index,         0};
@@ -32,119 +32,122 @@ struct ulid draft_derive(const struct ulid *command, enum derived what, uint32_t
     return ret;
 }
 
-void draft_begin(struct draft *r, struct control *c, struct turn *t, const struct incoming *in,
+void draft_begin(struct draft *cmd, struct control *c, struct turn *t, const struct incoming *in,
                  const struct ulid *id, enum command_kind kind, const struct ack *ack, uint32_t max)
 {
-    *r = (struct draft){.control = c, .turn = t, .in = in, .id = *id, .kind = kind, .ack = *ack};
+    *cmd = (struct draft){.control = c, .turn = t, .in = in, .id = *id, .kind = kind, .ack = *ack};
     if (ulid_is_zero(id))
-        r->id = turn_ulid(t);
+        cmd->id = turn_ulid(t);
     if (in->envelope) /* Internal commands have no envelope. */
-        r->trace = in->envelope->trace;
-    r->services = arena_array(&r->mem, max, sizeof(*r->services));
+        cmd->trace = in->envelope->trace;
+    cmd->services = arena_array(&cmd->mem, max, sizeof(*cmd->services));
 }
 
-void draft_deinit(struct draft *r)
+void draft_deinit(struct draft *cmd)
 {
-    altered_deinit(&r->altered);
-    arena_deinit(&r->mem);
-    buf_deinit(&r->text);
+    altered_deinit(&cmd->altered);
+    arena_deinit(&cmd->mem);
+    buf_deinit(&cmd->text);
 }
 
-void draft_arg(struct draft *r, const char *name, struct bytes value)
+void draft_add_arg(struct draft *cmd, const char *name, struct bytes value)
 {
-    if (r->args_n == COMMAND_ROW_ARGS_MAX_ITEMS)
+    if (cmd->args_n == COMMAND_ROW_ARGS_MAX_ITEMS)
         return; /* Arguments are only displayed, so 64 are enough. */
-    r->args[r->args_n++] = (struct pair){.key = bytes_str(name), .value = value};
+    cmd->args[cmd->args_n++] = (struct pair){.key = bytes_str(name), .value = value};
 }
 
-void draft_service(struct draft *r, const struct ulid *id)
+void draft_add_service(struct draft *cmd, const struct ulid *id)
 {
-    r->services[r->services_n++] = *id;
+    cmd->services[cmd->services_n++] = *id;
 }
 
-void draft_report(struct draft *r, const char *what, struct bytes name)
+void draft_report(struct draft *cmd, const char *what, struct bytes name)
 {
-    buf_printf(&r->text, "%s%s " BYTES_FMT, r->text.len ? ", " : "", what, BYTES_ARG(name));
+    buf_printf(&cmd->text, "%s%s " BYTES_FMT, cmd->text.len ? ", " : "", what, BYTES_ARG(name));
 }
 
 /* Preserves fields of the existing row that only later versions of Kith know. Frees `value`. */
-static void put_row(struct draft *r, enum table_id table, struct bytes key, struct buf *value)
+static void put_row(struct draft *cmd, enum table_id table, struct bytes key, struct buf *value)
 {
-    const struct row *existing = state_get(r->turn->state, table, key);
+    const struct row *existing = state_get(cmd->turn->state, table, key);
 
     if (existing)
         wire_keep_unknown_fields(value, table_value(table), existing->value);
-    (void)context_put(&r->control->context, r->turn, table, key, buf_bytes(value), /* major= */ 0);
+    (void)context_put(&cmd->control->context, cmd->turn, table, key, buf_bytes(value),
+                      /* major= */ 0);
     buf_deinit(value);
 }
 
-void draft_put_service(struct draft *r, const struct ulid *id, const struct service_row *row)
+void draft_put_service(struct draft *cmd, const struct ulid *id, const struct service_row *row)
 {
     struct service_row copy = *row;
     struct buf value = {0};
 
-    copy.command = r->id;
-    altered_service(&r->altered, &r->control->context.catalog, id, row);
+    copy.command = cmd->id;
+    altered_record_service(&cmd->altered, &cmd->control->context.catalog, id, row);
     service_row_encode(&value, &copy);
-    put_row(r, TABLE_ID_SERVICE, ulid_bytes(id), &value);
+    put_row(cmd, TABLE_ID_SERVICE, ulid_bytes(id), &value);
 }
 
-void draft_put_count(struct draft *r, const struct ulid *id, uint32_t count, bool every_host)
+void draft_put_count(struct draft *cmd, const struct ulid *id, uint32_t count, bool every_host)
 {
-    struct count_row row = {.count = count, .every_host = every_host, .command = r->id};
+    struct count_row row = {.count = count, .every_host = every_host, .command = cmd->id};
     struct buf value = {0};
 
-    altered_count(&r->altered, catalog_get(&r->control->context.catalog, id), count, every_host);
+    altered_record_count(&cmd->altered, catalog_get(&cmd->control->context.catalog, id), count,
+                         every_host);
     count_row_encode(&value, &row);
-    put_row(r, TABLE_ID_COUNT, ulid_bytes(id), &value);
+    put_row(cmd, TABLE_ID_COUNT, ulid_bytes(id), &value);
 }
 
-void draft_put_spec(struct draft *r, const struct ulid *id, const struct ulid *spec_id,
+void draft_put_spec(struct draft *cmd, const struct ulid *id, const struct ulid *spec_id,
                     const struct service_spec *spec)
 {
-    struct spec_row row = {.spec = *spec, .command = r->id, .snapshot = r->snapshot};
+    struct spec_row row = {.spec = *spec, .command = cmd->id, .snapshot = cmd->snapshot};
     struct buf key = {0}, value = {0};
 
     buf_append(&key, id->b, sizeof(id->b));
     buf_append(&key, spec_id->b, sizeof(spec_id->b));
     spec_row_encode(&value, &row);
-    put_row(r, TABLE_ID_SPEC, buf_bytes(&key), &value);
+    put_row(cmd, TABLE_ID_SPEC, buf_bytes(&key), &value);
     buf_deinit(&key);
 }
 
 /* Whether the name row outlived its service. Unless deleted, it would keep winning merges by its lower ULID. */
-static bool is_orphaned_name(struct draft *r, struct bytes name)
+static bool is_orphaned_name(struct draft *cmd, struct bytes name)
 {
-    const struct state *state = r->turn->state;
+    const struct state *state = cmd->turn->state;
     const struct row *existing = state_get(state, TABLE_ID_NAME, name);
     struct name_row row;
     struct wire_error err;
 
-    if (!existing || name_row_decode(&row, existing->value, &r->mem, &err))
+    if (!existing || name_row_decode(&row, existing->value, &cmd->mem, &err))
         return false;
     struct bytes service = ulid_bytes(&row.service);
 
     return state_is_deleted(state, TABLE_ID_SERVICE, service) ||
            (!state_get(state, TABLE_ID_SERVICE, service) &&
-            hlc_wall_us(existing->version.minor) + NAME_GRACE < r->turn->wall_us);
+            hlc_wall_us(existing->version.minor) + NAME_GRACE < cmd->turn->wall_us);
 }
 
-void draft_put_name(struct draft *r, struct bytes name, const struct ulid *id, bool renamed)
+void draft_put_name(struct draft *cmd, struct bytes name, const struct ulid *id, bool renamed)
 {
-    const struct service *owner = catalog_find(&r->control->context.catalog, name);
+    const struct service *owner = catalog_find(&cmd->control->context.catalog, name);
     bool is_previous = owner && !ulid_equal(&owner->id, id) && !bytes_equal(owner->row.name, name);
     struct name_row row = {.service = *id, .renamed = renamed};
     struct buf value = {0};
 
-    if (is_previous || is_orphaned_name(r, name))
-        (void)context_delete(&r->control->context, r->turn, TABLE_ID_NAME, name, /* major= */ 0);
+    if (is_previous || is_orphaned_name(cmd, name))
+        (void)context_delete(&cmd->control->context, cmd->turn, TABLE_ID_NAME, name,
+                             /* major= */ 0);
 
     name_row_encode(&value, &row);
-    put_row(r, TABLE_ID_NAME, name, &value);
+    put_row(cmd, TABLE_ID_NAME, name, &value);
 }
 
-void draft_event(struct context *c, struct turn *t, const struct ulid *command, uint32_t number,
-                 enum command_state state, struct bytes why)
+void draft_write_event(struct context *c, struct turn *t, const struct ulid *command,
+                       uint32_t number, enum command_state state, struct bytes why)
 {
     struct command_event_row row = {.state = state,
                                     .at_ms = t->wall_us / KITH_MS,
@@ -165,34 +168,34 @@ void draft_event(struct context *c, struct turn *t, const struct ulid *command, 
 
 /* Writes the command's row and its first history event. The row's `lasting` is the reason why the command cannot be
  * undone. */
-static void write_command(struct draft *r)
+static void write_command(struct draft *cmd)
 {
     struct command_row row = {
-        .kind = r->kind,
-        .args = r->args,
-        .args_n = r->args_n,
-        .author_kind = r->in->who.kind,
-        .author = wire_text_clip(r->in->who.name, COMMAND_ROW_AUTHOR_MAX),
-        .services = r->services,
-        .services_n = r->services_n,
-        .at_ms = r->turn->wall_us / KITH_MS,
-        .cause = r->meta.cause,
-        .depends = r->meta.depends,
-        .depends_n = r->meta.depends_n,
-        .altered = r->altered.items,
-        .altered_n = r->altered.count,
-        .lasting = bytes_str(r->altered.irreversible ? r->altered.irreversible : ""),
-        .steps = r->steps,
-        .trace = r->trace,
+        .kind = cmd->kind,
+        .args = cmd->args,
+        .args_n = cmd->args_n,
+        .author_kind = cmd->in->who.kind,
+        .author = wire_text_clip(cmd->in->who.name, COMMAND_ROW_AUTHOR_MAX),
+        .services = cmd->services,
+        .services_n = cmd->services_n,
+        .at_ms = cmd->turn->wall_us / KITH_MS,
+        .cause = cmd->meta.cause,
+        .depends = cmd->meta.depends,
+        .depends_n = cmd->meta.depends_n,
+        .altered = cmd->altered.items,
+        .altered_n = cmd->altered.count,
+        .lasting = bytes_str(cmd->altered.irreversible ? cmd->altered.irreversible : ""),
+        .steps = cmd->steps,
+        .trace = cmd->trace,
     };
     struct buf value = {0};
 
     command_row_encode(&value, &row);
-    (void)state_put(r->turn->state, TABLE_ID_COMMAND, ulid_bytes(&r->id), buf_bytes(&value),
+    (void)state_put(cmd->turn->state, TABLE_ID_COMMAND, ulid_bytes(&cmd->id), buf_bytes(&value),
                     /* major= */ 0, row.at_ms + COMMAND_KEEP_MS);
     buf_deinit(&value);
-    draft_event(&r->control->context, r->turn, &r->id, 0, COMMAND_STATE_PROPOSED,
-                (struct bytes){0});
+    draft_write_event(&cmd->control->context, cmd->turn, &cmd->id, 0, COMMAND_STATE_PROPOSED,
+                      (struct bytes){0});
 }
 
 static struct bytes clip_text(const struct buf *text)
@@ -202,75 +205,76 @@ static struct bytes clip_text(const struct buf *text)
 
 /* Collects the rows that other hosts must confirm: all that the command wrote. A repeated or no-op command writes
  * little, so the existing rows of its services are included too. */
-static void gather_rows(const struct draft *r, struct confirm_rows *rows)
+static void gather_rows(const struct draft *cmd, struct confirm_rows *rows)
 {
-    const struct turn *t = r->turn;
+    const struct turn *t = cmd->turn;
     uint8_t key[36], spec[32];
 
-    confirm_row(rows, t, TABLE_ID_COMMAND, ulid_bytes(&r->id));
-    memcpy(key, r->control->context.self.b, 16);
-    memcpy(key + 16, r->id.b, 16);
+    confirm_add_row(rows, t, TABLE_ID_COMMAND, ulid_bytes(&cmd->id));
+    memcpy(key, cmd->control->context.self.b, 16);
+    memcpy(key + 16, cmd->id.b, 16);
     for (uint8_t number = 0; number < 2; number++) {
         memcpy(key + 32, (uint8_t[4]){0, 0, 0, number}, 4);
-        confirm_row(rows, t, TABLE_ID_COMMAND_EVENT, bytes_of(key, sizeof(key)));
+        confirm_add_row(rows, t, TABLE_ID_COMMAND_EVENT, bytes_of(key, sizeof(key)));
     }
-    confirm_row(rows, t, TABLE_ID_BATCH, ulid_bytes(&r->id));
-    confirm_row(rows, t, TABLE_ID_CLUSTER, bytes_str("halt"));
-    for (uint32_t k = 0; k < r->services_n; k++) {
-        const struct service *s = catalog_get(&r->control->context.catalog, &r->services[k]);
-        struct bytes id = ulid_bytes(&r->services[k]);
+    confirm_add_row(rows, t, TABLE_ID_BATCH, ulid_bytes(&cmd->id));
+    confirm_add_row(rows, t, TABLE_ID_CLUSTER, bytes_str("halt"));
+    for (uint32_t k = 0; k < cmd->services_n; k++) {
+        const struct service *s = catalog_get(&cmd->control->context.catalog, &cmd->services[k]);
+        struct bytes id = ulid_bytes(&cmd->services[k]);
 
         if (s && s->known) {
             memcpy(spec, s->id.b, 16);
-            memcpy(spec + 16, service_applied(s).b, 16);
-            confirm_row(rows, t, TABLE_ID_SPEC, bytes_of(spec, sizeof(spec)));
-            confirm_row(rows, t, TABLE_ID_NAME, s->row.name);
+            memcpy(spec + 16, service_applied_version(s).b, 16);
+            confirm_add_row(rows, t, TABLE_ID_SPEC, bytes_of(spec, sizeof(spec)));
+            confirm_add_row(rows, t, TABLE_ID_NAME, s->row.name);
         }
-        confirm_row(rows, t, TABLE_ID_COUNT, id);
-        confirm_row(rows, t, TABLE_ID_SERVICE, id);
-        if (r->kind == COMMAND_KIND_MOVE)
-            confirm_prefix(rows, t, TABLE_ID_PLACEMENT, id);
+        confirm_add_row(rows, t, TABLE_ID_COUNT, id);
+        confirm_add_row(rows, t, TABLE_ID_SERVICE, id);
+        if (cmd->kind == COMMAND_KIND_MOVE)
+            confirm_add_prefix(rows, t, TABLE_ID_PLACEMENT, id);
     }
-    if (r->kind == COMMAND_KIND_DRAIN || r->kind == COMMAND_KIND_UNDRAIN)
-        confirm_prefix(rows, t, TABLE_ID_CLUSTER, bytes_str(DRAINED_PREFIX));
-    confirm_unpushed(rows, t);
+    if (cmd->kind == COMMAND_KIND_DRAIN || cmd->kind == COMMAND_KIND_UNDRAIN)
+        confirm_add_prefix(rows, t, TABLE_ID_CLUSTER, bytes_str(DRAINED_PREFIX));
+    confirm_add_local_writes(rows, t);
 }
 
-bool draft_is_remote(struct draft *r, struct bytes service)
+bool draft_is_standby_service(struct draft *cmd, struct bytes service)
 {
     struct realm realm;
 
-    if (!realm_rows_standby_service(r->turn->state, service, &realm, &r->mem))
+    if (!realm_is_standby_service(cmd->turn->state, service, &realm, &cmd->mem))
         return false;
-    buf_printf(&r->text,
+    buf_printf(&cmd->text,
                BYTES_FMT " belongs to the realm " BYTES_FMT ", which runs in " BYTES_FMT
                          ": change it there, or see `kith takeover`",
                BYTES_ARG(service), BYTES_ARG(realm.name), BYTES_ARG(realm.row.bridge));
     return true;
 }
 
-static void respond_changed(struct draft *r, struct bytes text)
+static void respond_changed(struct draft *cmd, struct bytes text)
 {
-    struct changed reply = {.command = r->id, .text = text};
+    struct changed reply = {.command = cmd->id, .text = text};
     struct confirm_rows rows = {0};
     struct buf out = {0};
 
     changed_encode(&out, &reply);
     if (PLANTED(PLANT_REPLY_BEFORE_STORE)) {
-        turn_reply(r->turn, r->in, WIRE_CHANGED, buf_bytes(&out), 0);
+        turn_reply(cmd->turn, cmd->in, WIRE_CHANGED, buf_bytes(&out), 0);
     } else {
-        if (r->ack.kind != ACK_KIND_HERE || r->kind == COMMAND_KIND_STOP_ALL)
-            gather_rows(r, &rows);
-        if (r->kind == COMMAND_KIND_STOP_ALL)
-            confirm_send_unacked(&r->control->context, r->turn, &rows);
-        confirm_respond(&r->control->context, r->turn, r->in, &r->ack, &rows, WIRE_CHANGED,
+        if (cmd->ack.kind != ACK_KIND_HERE || cmd->kind == COMMAND_KIND_STOP_ALL)
+            gather_rows(cmd, &rows);
+        if (cmd->kind == COMMAND_KIND_STOP_ALL)
+            confirm_send_unacked(&cmd->control->context, cmd->turn, &rows);
+        confirm_respond(&cmd->control->context, cmd->turn, cmd->in, &cmd->ack, &rows, WIRE_CHANGED,
                         buf_bytes(&out));
     }
     confirm_rows_deinit(&rows);
     buf_deinit(&out);
 }
 
-static void respond_failed(struct draft *r, struct bytes text, struct bytes service, uint64_t wait)
+static void respond_failed(struct draft *cmd, struct bytes text, struct bytes service,
+                           uint64_t wait)
 {
     struct failed reply = {.code = FAIL_CODE_REJECTED,
                            .text = text,
@@ -278,44 +282,45 @@ static void respond_failed(struct draft *r, struct bytes text, struct bytes serv
     struct buf out = {0};
 
     failed_encode(&out, &reply);
-    turn_reply(r->turn, r->in, WIRE_FAILED, buf_bytes(&out), wait);
+    turn_reply(cmd->turn, cmd->in, WIRE_FAILED, buf_bytes(&out), wait);
     buf_deinit(&out);
 }
 
-void draft_accept(struct draft *r)
+void draft_accept(struct draft *cmd)
 {
-    struct watched watched = {.id = r->id,
-                              .kind = r->kind,
-                              .services = r->services,
-                              .services_n = r->services_n,
-                              .next_number = 2};
+    struct watched_command watched = {.id = cmd->id,
+                                      .kind = cmd->kind,
+                                      .services = cmd->services,
+                                      .services_n = cmd->services_n,
+                                      .next_event = 2};
 
-    r->control->context.counts.commands_accepted++;
-    write_command(r);
-    draft_event(&r->control->context, r->turn, &r->id, 1, COMMAND_STATE_ACCEPTED,
-                buf_bytes(&r->text));
-    if (r->kind != COMMAND_KIND_BATCH) /* The executor reports when a batch ends. */
-        watch_add(&r->control->watch, &watched);
-    r->control->context.dirty = true;
-    journal_add(r->turn->journal, r->turn->wall_us / KITH_MS, "command",
-                bytes_str(command_kind_name(r->kind)), BYTES_FMT ": " BYTES_FMT,
-                BYTES_ARG(r->in->who.name), BYTES_ARG(clip_text(&r->text)));
-    respond_changed(r, clip_text(&r->text));
+    cmd->control->context.counts.commands_accepted++;
+    write_command(cmd);
+    draft_write_event(&cmd->control->context, cmd->turn, &cmd->id, 1, COMMAND_STATE_ACCEPTED,
+                      buf_bytes(&cmd->text));
+    if (cmd->kind != COMMAND_KIND_BATCH) /* The executor reports when a batch ends. */
+        watch_add(&cmd->control->watch, &watched);
+    cmd->control->context.dirty = true;
+    journal_add(cmd->turn->journal, cmd->turn->wall_us / KITH_MS, "command",
+                bytes_str(command_kind_name(cmd->kind)), BYTES_FMT ": " BYTES_FMT,
+                BYTES_ARG(cmd->in->who.name), BYTES_ARG(clip_text(&cmd->text)));
+    respond_changed(cmd, clip_text(&cmd->text));
 }
 
-void draft_reject(struct draft *r, struct bytes service)
+void draft_reject(struct draft *cmd, struct bytes service)
 {
-    r->control->context.counts.commands_rejected++;
-    write_command(r);
-    draft_event(&r->control->context, r->turn, &r->id, 1, COMMAND_STATE_REJECTED,
-                buf_bytes(&r->text));
-    journal_add(r->turn->journal, r->turn->wall_us / KITH_MS, "command-rejected",
-                bytes_str(command_kind_name(r->kind)), BYTES_FMT, BYTES_ARG(clip_text(&r->text)));
-    respond_failed(r, clip_text(&r->text), service, state_token(r->turn->state));
+    cmd->control->context.counts.commands_rejected++;
+    write_command(cmd);
+    draft_write_event(&cmd->control->context, cmd->turn, &cmd->id, 1, COMMAND_STATE_REJECTED,
+                      buf_bytes(&cmd->text));
+    journal_add(cmd->turn->journal, cmd->turn->wall_us / KITH_MS, "command-rejected",
+                bytes_str(command_kind_name(cmd->kind)), BYTES_FMT,
+                BYTES_ARG(clip_text(&cmd->text)));
+    respond_failed(cmd, clip_text(&cmd->text), service, state_token(cmd->turn->state));
 }
 
-bool draft_verdict(const struct state *state, const struct ulid *id, struct arena *mem,
-                   struct command_event_row *ret)
+bool draft_find_verdict(const struct state *state, const struct ulid *id, struct arena *mem,
+                        struct command_event_row *ret)
 {
     struct bytes all = {0};
     struct wire_error err;
@@ -332,10 +337,10 @@ bool draft_verdict(const struct state *state, const struct ulid *id, struct aren
 }
 
 /* If a command with this id already exists, sends the response and returns true. */
-static bool respond_if_repeated(struct draft *r)
+static bool respond_if_repeated(struct draft *cmd)
 {
-    struct state *state = r->turn->state;
-    const struct row *row = state_get(state, TABLE_ID_COMMAND, ulid_bytes(&r->id));
+    struct state *state = cmd->turn->state;
+    const struct row *row = state_get(state, TABLE_ID_COMMAND, ulid_bytes(&cmd->id));
     struct command_event_row verdict = {0};
     struct command_row original;
     struct wire_error err;
@@ -343,22 +348,22 @@ static bool respond_if_repeated(struct draft *r)
     if (!row)
         return false;
     /* The original command may not be on disk yet. Force a later write, and let the response wait for that. */
-    state_put_local(state, bytes_str(REPEAT_KEY), ulid_bytes(&r->id));
+    state_put_local(state, bytes_str(REPEAT_KEY), ulid_bytes(&cmd->id));
     uint64_t stored = state_token(state);
 
-    if (command_row_decode(&original, row->value, &r->mem, &err) || original.kind != r->kind) {
-        buf_str(&r->text, "this command id was used for a different command: use a new one");
-        respond_failed(r, clip_text(&r->text), (struct bytes){0}, stored);
+    if (command_row_decode(&original, row->value, &cmd->mem, &err) || original.kind != cmd->kind) {
+        buf_str(&cmd->text, "this command id was used for a different command: use a new one");
+        respond_failed(cmd, clip_text(&cmd->text), (struct bytes){0}, stored);
         return true;
     }
-    (void)draft_verdict(state, &r->id, &r->mem, &verdict);
-    r->services_n = 0;
+    (void)draft_find_verdict(state, &cmd->id, &cmd->mem, &verdict);
+    cmd->services_n = 0;
     for (uint32_t k = 0; k < original.services_n; k++)
-        draft_service(r, &original.services[k]);
+        draft_add_service(cmd, &original.services[k]);
     if (verdict.state == COMMAND_STATE_REJECTED)
-        respond_failed(r, verdict.why, (struct bytes){0}, stored);
+        respond_failed(cmd, verdict.why, (struct bytes){0}, stored);
     else
-        respond_changed(r, verdict.why);
+        respond_changed(cmd, verdict.why);
     return true;
 }
 
@@ -371,7 +376,7 @@ static bool can_write(struct context *c, struct turn *t, const struct incoming *
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host is leaving the cluster: use another host");
     else if (ulid_is_zero(&t->post->cluster))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined a cluster yet");
-    else if (state_clock_ahead(t->state))
+    else if (state_is_clock_ahead(t->state))
         turn_fail(
             t, in, FAIL_CODE_NOT_READY,
             "this host's clock is ahead of most other hosts: correct it, or use another host");
@@ -380,14 +385,15 @@ static bool can_write(struct context *c, struct turn *t, const struct incoming *
     return false;
 }
 
-bool draft_admit(struct draft *r)
+bool draft_admit(struct draft *cmd)
 {
-    if (!can_write(&r->control->context, r->turn, r->in) || respond_if_repeated(r))
+    if (!can_write(&cmd->control->context, cmd->turn, cmd->in) || respond_if_repeated(cmd))
         return false;
-    if (r->meta.skip_state == COMMAND_STATE_PROPOSED)
+    if (cmd->meta.skip_state == COMMAND_STATE_PROPOSED)
         return true;
-    r->services_n = 0;
-    write_command(r);
-    draft_event(&r->control->context, r->turn, &r->id, 1, r->meta.skip_state, r->meta.why);
+    cmd->services_n = 0;
+    write_command(cmd);
+    draft_write_event(&cmd->control->context, cmd->turn, &cmd->id, 1, cmd->meta.skip_state,
+                      cmd->meta.why);
     return false;
 }

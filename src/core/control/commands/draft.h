@@ -13,7 +13,7 @@ struct control;
 /* The kinds of object that a command creates. Their ids derive from the command's id, so every host computes the
  * same ones. */
 enum derived { DERIVED_SERVICE = 1, DERIVED_SPEC = 2, DERIVED_STEP = 3, DERIVED_UNDO = 4 };
-struct ulid draft_derive(const struct ulid *command, enum derived what, uint32_t index);
+struct ulid draft_derive_id(const struct ulid *command, enum derived what, uint32_t index);
 
 struct draft {
     struct control *control;
@@ -36,37 +36,37 @@ struct draft {
 
 /* Starts a command that affects at most `max` services. A zero id is replaced by a new one. `ack` selects which
  * hosts must confirm the write before the response. */
-void draft_begin(struct draft *r, struct control *c, struct turn *t, const struct incoming *in,
+void draft_begin(struct draft *cmd, struct control *c, struct turn *t, const struct incoming *in,
                  const struct ulid *id, enum command_kind kind, const struct ack *ack,
                  uint32_t max);
-void draft_deinit(struct draft *r);
-void draft_arg(struct draft *r, const char *name, struct bytes value);
-void draft_service(struct draft *r, const struct ulid *id);
+void draft_deinit(struct draft *cmd);
+void draft_add_arg(struct draft *cmd, const char *name, struct bytes value);
+void draft_add_service(struct draft *cmd, const struct ulid *id);
 /* Appends a phrase such as "created web" to cmd->text. */
-void draft_report(struct draft *r, const char *what, struct bytes name);
+void draft_report(struct draft *cmd, const char *what, struct bytes name);
 /* These write rows on behalf of the command. Changes of the service row and the count are recorded for undo. */
-void draft_put_service(struct draft *r, const struct ulid *id, const struct service_row *row);
-void draft_put_count(struct draft *r, const struct ulid *id, uint32_t count, bool every_host);
-void draft_put_spec(struct draft *r, const struct ulid *id, const struct ulid *spec_id,
+void draft_put_service(struct draft *cmd, const struct ulid *id, const struct service_row *row);
+void draft_put_count(struct draft *cmd, const struct ulid *id, uint32_t count, bool every_host);
+void draft_put_spec(struct draft *cmd, const struct ulid *id, const struct ulid *spec_id,
                     const struct service_spec *spec);
-/* If `name` is a previous name of another service, that service loses it: see rename_is_free(). */
-void draft_put_name(struct draft *r, struct bytes name, const struct ulid *id, bool renamed);
+/* If `name` is a previous name of another service, that service loses it: see rename_is_name_free(). */
+void draft_put_name(struct draft *cmd, struct bytes name, const struct ulid *id, bool renamed);
 
 /* Finds the event in which any host accepted or rejected a command, and decodes it into mem. Returns false if there
  * is none. */
-bool draft_verdict(const struct state *state, const struct ulid *id, struct arena *mem,
-                   struct command_event_row *ret);
+bool draft_find_verdict(const struct state *state, const struct ulid *id, struct arena *mem,
+                        struct command_event_row *ret);
 /* Returns false if the command must not be executed. Either this host cannot write now or the id is already known,
  * and the response has been sent; or cmd->meta requests a skip, which has been recorded. */
-bool draft_admit(struct draft *r);
+bool draft_admit(struct draft *cmd);
 /* Whether the service belongs to a realm that is active in another cluster (catalog/realm_rows.h), and must be
  * changed there. If so, explains that in cmd->text. */
-bool draft_is_remote(struct draft *r, struct bytes service);
+bool draft_is_standby_service(struct draft *cmd, struct bytes service);
 /* Write the command and its history, and respond once they are stored. */
-void draft_accept(struct draft *r);
-void draft_reject(struct draft *r, struct bytes service);
+void draft_accept(struct draft *cmd);
+void draft_reject(struct draft *cmd, struct bytes service);
 /* Writes an event of this host to a command's history. */
-void draft_event(struct context *c, struct turn *t, const struct ulid *command, uint32_t number,
-                 enum command_state state, struct bytes why);
+void draft_write_event(struct context *c, struct turn *t, const struct ulid *command,
+                       uint32_t number, enum command_state state, struct bytes why);
 
 #endif

@@ -39,8 +39,8 @@ static struct bytes name_in_drill(const void *arg, struct bytes name)
 static struct service_spec make_drill_spec(const struct participants *set,
                                            const struct service_spec *from, uint32_t count)
 {
-    struct name_mapping how = {.name_of = name_in_drill, .arg = set, .mem = set->mem};
-    struct service_spec spec = rewrite_references(&how, from);
+    struct name_mapping mapping = {.name_of = name_in_drill, .arg = set, .mem = set->mem};
+    struct service_spec spec = rewrite_references(&mapping, from);
     struct pair *env = arena_array(set->mem, spec.env_n + 1, sizeof(*env));
 
     for (uint32_t i = 0; i < spec.env_n; i++)
@@ -201,7 +201,7 @@ static void set_drill_end(struct control *c, struct turn *t, const struct incomi
     if (realms_put(&c->context, t, realm))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
     else
-        turn_reply(t, in, WIRE_CHANGED, buf_bytes(&out), state_unstored(t->state));
+        turn_reply(t, in, WIRE_CHANGED, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
 }
 

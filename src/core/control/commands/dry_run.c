@@ -24,9 +24,9 @@ static void copy_table(struct dry_run *r, enum table_id table)
 /* Includes tombstones, because a rewritten row must get a higher version than its tombstone. */
 static void copy_with_tombstones(struct dry_run *r, enum table_id table, const char *prefix)
 {
-    const struct row *row = state_first_held(r->real_state, table, bytes_str(prefix));
+    const struct row *row = state_first_any(r->real_state, table, bytes_str(prefix));
 
-    for (; row; row = state_next_held(r->real_state, row, bytes_str(prefix)))
+    for (; row; row = state_next_any(r->real_state, row, bytes_str(prefix)))
         (void)state_load(r->turn.state, row->record);
 }
 
@@ -62,7 +62,7 @@ void dry_run_init(struct dry_run *r, const struct context *real, const struct tu
     r->turn.post = &r->post;
     r->control = control_new(real->catalog.members);
     r->control->context.self = r->control->context.catalog.self = real->self;
-    state_clock(r->turn.state, t->wall_us, t->now_us);
+    state_begin_step(r->turn.state, t->wall_us, t->now_us);
     for (size_t k = 0; k < sizeof(tables) / sizeof(tables[0]); k++)
         copy_table(r, tables[k]);
     copy_with_tombstones(r, TABLE_ID_NAME, "");
@@ -86,7 +86,7 @@ static void copy_row(struct dry_run *r, struct content *content)
     struct row row;
 
     content_read(content, &row);
-    if (state_held(r->turn.state, row.table, row.key) || state_load(r->turn.state, row.record))
+    if (state_get_any(r->turn.state, row.table, row.key) || state_load(r->turn.state, row.record))
         return;
     catalog_apply_row(&r->control->context.catalog, r->turn.state,
                       state_get(r->turn.state, row.table, row.key), r->turn.now_us);
@@ -100,7 +100,7 @@ static void copy_slots(struct dry_run *r, const struct service *real, const stru
 
     if (!real)
         return;
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(real))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(real))
     {
         if (!host || ulid_equal(&p->row.node, host))
             copy_row(r, p->content);
@@ -132,7 +132,7 @@ static void copy_for_change(struct dry_run *r, const struct change *change)
 
     copy_slots(r, s ? catalog_get(real, &s->id) : NULL, /* host= */ NULL);
     for (uint32_t k = 0; k < steps; k++) {
-        struct ulid id = draft_derive(&change->command, DERIVED_STEP, k);
+        struct ulid id = draft_derive_id(&change->command, DERIVED_STEP, k);
 
         (void)copy_command(r, &id);
     }
@@ -154,17 +154,17 @@ static bool consume_response(struct dry_run *r, struct bytes *ret_text)
     struct frame frame;
     bool read = e && e->kind == EFFECT_REPLY &&
                 !frame_unpack(&frame, arena_bytes(&r->mem, e->reply.frame), &r->post.cluster, &err);
-    bool done = read && frame.envelope.kind == WIRE_CHANGED &&
-                !changed_decode(&changed, frame.payload, &r->mem, &err);
+    bool accepted = read && frame.envelope.kind == WIRE_CHANGED &&
+                    !changed_decode(&changed, frame.payload, &r->mem, &err);
 
-    if (done)
+    if (accepted)
         *ret_text = changed.text;
     else if (read && !failed_decode(&failed, frame.payload, &r->mem, &err))
         *ret_text = failed.text;
     else
         *ret_text = bytes_str("there was no response");
     effects_reset(&r->out);
-    return done;
+    return accepted;
 }
 
 static void submit_step(struct dry_run *r, const struct batch_row *batch,
@@ -198,8 +198,8 @@ static struct command_meta make_step_meta(struct dry_run *r, const struct batch_
     struct command_meta ret = {.cause = batch->batch.id, .depends = depends, .step = step->name};
 
     for (uint32_t j = 0; j < step->after_n; j++)
-        depends[ret.depends_n++] =
-            draft_derive(&batch->batch.id, DERIVED_STEP, batch_find(&batch->batch, step->after[j]));
+        depends[ret.depends_n++] = draft_derive_id(&batch->batch.id, DERIVED_STEP,
+                                                   batch_find_step(&batch->batch, step->after[j]));
     for (uint32_t j = 0; j < step->depends_n; j++)
         depends[ret.depends_n++] = step->depends[j];
     return ret;
@@ -225,7 +225,7 @@ static struct batch_step resolve_step_service(struct dry_run *r, const struct ba
 static struct bytes check_expected_version(struct dry_run *r, const struct batch_step *step)
 {
     struct bytes name = step->change ? step->change->service : step->specs[0].name;
-    const struct service *s = catalog_named(&r->control->context.catalog, name);
+    const struct service *s = catalog_find_current(&r->control->context.catalog, name);
     struct ulid current = s ? version_last_change(r->turn.state, &s->id).command : (struct ulid){0};
 
     if (!step->expects || (s ? ulid_equal(&current, &step->version) && !ulid_is_zero(&current)
@@ -242,7 +242,7 @@ static struct bytes check_expected_version(struct dry_run *r, const struct batch
 void dry_run_skip(struct dry_run *r, const struct batch_row *batch, uint32_t k,
                   enum command_state state, struct bytes why)
 {
-    struct ulid id = draft_derive(&batch->batch.id, DERIVED_STEP, k);
+    struct ulid id = draft_derive_id(&batch->batch.id, DERIVED_STEP, k);
     struct command_meta meta = make_step_meta(r, batch, k);
 
     meta.skip_state = state;
@@ -254,7 +254,7 @@ void dry_run_skip(struct dry_run *r, const struct batch_row *batch, uint32_t k,
 bool dry_run_step(struct dry_run *r, const struct batch_row *batch, uint32_t k,
                   struct bytes *ret_text)
 {
-    struct ulid id = draft_derive(&batch->batch.id, DERIVED_STEP, k);
+    struct ulid id = draft_derive_id(&batch->batch.id, DERIVED_STEP, k);
     struct batch_step step = resolve_step_service(r, &batch->batch.steps[k]);
     struct command_meta meta = make_step_meta(r, batch, k);
 
@@ -277,7 +277,7 @@ bool dry_run_step(struct dry_run *r, const struct batch_row *batch, uint32_t k,
 bool dry_run_undo(struct dry_run *r, const struct batch_row *batch, struct bytes *ret_text)
 {
     struct change change = {.kind = COMMAND_KIND_UNDO, .command = batch->batch.id};
-    struct ulid id = draft_derive(&batch->batch.id, DERIVED_UNDO, 0);
+    struct ulid id = draft_derive_id(&batch->batch.id, DERIVED_UNDO, 0);
 
     copy_for_change(r, &change);
     submit_step(r, batch, &(struct batch_step){.change = &change}, &id, &(struct command_meta){0});
@@ -287,7 +287,7 @@ bool dry_run_undo(struct dry_run *r, const struct batch_row *batch, struct bytes
 uint32_t dry_run_records(struct dry_run *r, const struct bytes **ret, size_t *ret_bytes)
 {
     const struct bytes *all;
-    size_t count = state_unpushed(r->turn.state, &all);
+    size_t count = state_list_unpushed(r->turn.state, &all);
     struct bytes *kept = arena_array(&r->mem, count, sizeof(*kept));
     struct arena scratch = {0};
     uint32_t n = 0;

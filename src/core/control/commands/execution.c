@@ -12,9 +12,9 @@
 #include <string.h>
 
 /* Once the records reach this size, further steps wait for the next decision. */
-#define FULL_BYTES       65536u
-#define EVENT_ENDED      2u /* Event number; 0 is proposed and 1 is accepted. */
-#define TOO_MANY_CHANGES "it makes more changes than a batch allows"
+#define DECISION_FULL_BYTES 65536u
+#define EVENT_ENDED         2u /* Event number; 0 is proposed and 1 is accepted. */
+#define TOO_MANY_CHANGES    "it makes more changes than a batch allows"
 /* Starts the reason of a step that ends because another step failed. */
 #define SKIPPED_PREFIX "left out: "
 
@@ -33,7 +33,7 @@ struct execution {
     const struct submit_batch *batch;
     uint8_t states[SUBMIT_BATCH_STEPS_MAX_ITEMS];
     struct dry_run run;
-    bool has_run;      /* The dry run is initialized, so there is something to decide. */
+    bool has_dry_run;  /* The dry run is initialized, so there is something to decide. */
     bool started_step; /* A step was executed in the dry run. */
     bool finished;
     struct early_failure failure;
@@ -42,9 +42,9 @@ struct execution {
 
 static struct dry_run *ensure_dry_run(struct execution *x)
 {
-    if (!x->has_run)
+    if (!x->has_dry_run)
         dry_run_init(&x->run, x->context, x->turn);
-    x->has_run = true;
+    x->has_dry_run = true;
     return &x->run;
 }
 
@@ -53,7 +53,8 @@ static size_t bytes_written(struct execution *x)
     const struct bytes *records;
     size_t bytes = 0;
 
-    if (x->has_run && dry_run_records(&x->run, &records, &bytes) > DECISION_ROW_RECORDS_MAX_ITEMS)
+    if (x->has_dry_run &&
+        dry_run_records(&x->run, &records, &bytes) > DECISION_ROW_RECORDS_MAX_ITEMS)
         return SIZE_MAX;
     return bytes;
 }
@@ -63,10 +64,10 @@ static void record_final_state(struct execution *x, const struct ulid *id, enum 
 {
     struct dry_run *r = ensure_dry_run(x);
 
-    draft_event(&r->control->context, &r->turn, id, EVENT_ENDED, state, why);
+    draft_write_event(&r->control->context, &r->turn, id, EVENT_ENDED, state, why);
 }
 
-static bool is_late(const struct execution *x, uint32_t k)
+static bool is_past_deadline(const struct execution *x, uint32_t k)
 {
     return x->turn->wall_us / KITH_MS >= batch_deadline_ms(x->row, k);
 }
@@ -95,7 +96,7 @@ static enum command_state run_once_state(const struct execution *x, const struct
     const struct catalog *c = &x->context->catalog;
 
     for (uint32_t k = 0; k < step->specs_n; k++) {
-        const struct service *s = catalog_named(c, step->specs[k].name);
+        const struct service *s = catalog_find_current(c, step->specs[k].name);
 
         if (!s || s->job || !service_is_one_shot(c, s))
             continue;
@@ -104,7 +105,7 @@ static enum command_state run_once_state(const struct execution *x, const struct
             *why = bytes_str("its one-time run has failed");
             return COMMAND_STATE_FAILED;
         }
-        if (service_count_done(s, /* succeeded= */ true) < service_wanted(c, s))
+        if (service_count_done(s, /* succeeded= */ true) < service_wanted_count(c, s))
             return COMMAND_STATE_RUNNING;
     }
     return COMMAND_STATE_DONE;
@@ -112,7 +113,7 @@ static enum command_state run_once_state(const struct execution *x, const struct
 
 static void track_running_step(struct execution *x, uint32_t k)
 {
-    struct ulid id = draft_derive(&x->batch->id, DERIVED_STEP, k);
+    struct ulid id = draft_derive_id(&x->batch->id, DERIVED_STEP, k);
     struct bytes why;
     enum command_state state = watch_outcome(x->context, x->turn->state, &id, &why);
 
@@ -124,12 +125,12 @@ static void track_running_step(struct execution *x, uint32_t k)
     bool permanent = false;
     struct bytes obstacle =
         state == COMMAND_STATE_RUNNING
-            ? watch_obstacle(x->context, x->turn->state, &id, &permanent, x->mem)
+            ? watch_find_obstacle(x->context, x->turn->state, &id, &permanent, x->mem)
             : (struct bytes){0};
 
     if (permanent)
         why = obstacle;
-    else if (state == COMMAND_STATE_RUNNING && is_late(x, k))
+    else if (state == COMMAND_STATE_RUNNING && is_past_deadline(x, k))
         why = bytes_str(
             arena_printf(x->mem, "it started, but did not take effect by its deadline%s" BYTES_FMT,
                          obstacle.len ? ": " : "", BYTES_ARG(obstacle)));
@@ -168,14 +169,14 @@ static enum command_state dependency_state(struct execution *x, uint32_t k, cons
 
     for (uint32_t j = 0; j < step->after_n + step->depends_n && ret <= COMMAND_STATE_DONE; j++) {
         const struct ulid *other = j < step->after_n ? NULL : &step->depends[j - step->after_n];
-        uint32_t own = other ? 0 : batch_find(x->batch, step->after[j]);
+        uint32_t own = other ? 0 : batch_find_step(x->batch, step->after[j]);
         enum command_state state = other ? external_command_state(x, other) : x->states[own];
 
         if (state == COMMAND_STATE_DONE)
             continue;
         ret = state;
         *ret_name = other ? arena_printf(x->mem, "the command %s", ulid_text(other).s)
-                          : batch_step_name(x->batch, own, x->mem);
+                          : batch_describe_step(x->batch, own, x->mem);
     }
     return ret;
 }
@@ -228,7 +229,7 @@ static void advance_waiting_step(struct execution *x, uint32_t k)
     else if (failure < x->batch->steps_n && x->batch->on_failure != ON_FAILURE_CONTINUE)
         skip_step(x, k, COMMAND_STATE_REJECTED,
                   SKIPPED_PREFIX "another command in its batch failed");
-    else if (is_late(x, k))
+    else if (is_past_deadline(x, k))
         skip_step(x, k, COMMAND_STATE_EXPIRED,
                   other ? arena_printf(x->mem, "its deadline passed while it waited for %s", other)
                         : "its deadline passed before an executor with a majority could start it");
@@ -242,7 +243,7 @@ static void advance_waiting_step(struct execution *x, uint32_t k)
 static enum command_state print_failure(struct execution *x, struct buf *text)
 {
     for (uint32_t k = first_failure(x); k < x->batch->steps_n; k++) {
-        struct ulid id = draft_derive(&x->batch->id, DERIVED_STEP, k);
+        struct ulid id = draft_derive_id(&x->batch->id, DERIVED_STEP, k);
         struct command_info info;
 
         if (x->states[k] <= COMMAND_STATE_DONE ||
@@ -251,7 +252,7 @@ static enum command_state print_failure(struct execution *x, struct buf *text)
         struct bytes why = command_state_reason(&info);
 
         if (!bytes_starts(why, bytes_str(SKIPPED_PREFIX))) {
-            buf_printf(text, "%s: " BYTES_FMT, batch_step_name(x->batch, k, x->mem),
+            buf_printf(text, "%s: " BYTES_FMT, batch_describe_step(x->batch, k, x->mem),
                        BYTES_ARG(why));
             return x->states[k];
         }
@@ -325,7 +326,7 @@ static void finish_batch(struct execution *x, const struct early_failure *known)
 static bool has_all_rows(const struct execution *x)
 {
     for (uint32_t k = 0; k < x->batch->steps_n; k++) {
-        struct ulid id = draft_derive(&x->batch->id, DERIVED_STEP, k);
+        struct ulid id = draft_derive_id(&x->batch->id, DERIVED_STEP, k);
 
         if (!state_get(x->turn->state, TABLE_ID_COMMAND, ulid_bytes(&id)))
             return x->turn->wall_us / KITH_MS >= batch_deadline_ms(x->row, k) + KITH_MIN / KITH_MS;
@@ -347,11 +348,11 @@ static void advance_batch(struct execution *x, const struct early_failure *known
             track_running_step(x, k);
     }
     for (uint32_t k = 0; k < n && !x->failure.found; k++) {
-        if (x->states[k] == COMMAND_STATE_PROPOSED && bytes_written(x) < FULL_BYTES)
+        if (x->states[k] == COMMAND_STATE_PROPOSED && bytes_written(x) < DECISION_FULL_BYTES)
             advance_waiting_step(x, k);
         ended += x->states[k] >= COMMAND_STATE_DONE;
     }
-    if (ended == n && !x->has_run && has_all_rows(x))
+    if (ended == n && !x->has_dry_run && has_all_rows(x))
         finish_batch(x, known);
 }
 
@@ -359,15 +360,15 @@ static bool try_propose(struct control *c, struct turn *t, const struct decision
                         const struct batch_row *row, struct early_failure *failure,
                         struct arena *mem)
 {
-    const struct batch_progress *so_far = decision_progress(last, &row->batch.id);
+    const struct batch_progress *previous = decision_progress(last, &row->batch.id);
     struct execution x = {
         .context = &c->context, .turn = t, .row = row, .batch = &row->batch, .mem = mem};
 
-    if (so_far)
-        memcpy(x.states, so_far->states.data, so_far->states.len);
+    if (previous)
+        memcpy(x.states, previous->states.data, previous->states.len);
     advance_batch(&x, failure);
     *failure = x.failure;
-    if (x.has_run && !x.failure.found) {
+    if (x.has_dry_run && !x.failure.found) {
         struct batch_progress progress = {row->batch.id,
                                           bytes_of(x.states, x.finished ? 0 : row->batch.steps_n)};
         const struct bytes *records;
@@ -376,9 +377,9 @@ static bool try_propose(struct control *c, struct turn *t, const struct decision
 
         decision_propose(&c->store, &c->context, t, last, &progress, records, records_n);
     }
-    if (x.has_run)
+    if (x.has_dry_run)
         dry_run_deinit(&x.run);
-    return x.has_run && !x.failure.found;
+    return x.has_dry_run && !x.failure.found;
 }
 
 bool execution_propose(struct control *c, struct turn *t, const struct decision_row *last,

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#define HOLD_MAX (10 * KITH_SEC) /* Limits the pause when members keep joining. */
+#define JOIN_PAUSE_MAX (10 * KITH_SEC) /* Limits the pause when members keep joining. */
 
 void executor_on_row(struct control *c, struct turn *t, const struct row *row)
 {
@@ -16,7 +16,7 @@ void executor_on_row(struct control *c, struct turn *t, const struct row *row)
     /* A batch that arrives during a proposal waits for its result. The check is always deferred to a later turn,
      * because the catalog has not seen the new records yet. */
     if (row->table == TABLE_ID_DECISION || e->idle)
-        e->at_us = t->now_us + 1;
+        e->next_check_us = t->now_us + 1;
     if (row->table == TABLE_ID_DECISION)
         decision_apply(&c->context, t);
     e->idle = false;
@@ -27,12 +27,12 @@ static bool is_executor(const struct context *c)
 {
     struct ulid proposer;
 
-    return control_keys_proposer(c, &proposer) && ulid_equal(&proposer, &c->self);
+    return control_keys_find_proposer(c, &proposer) && ulid_equal(&proposer, &c->self);
 }
 
 /* Lists up to BATCHES_MAX unfinished batches in order of id. Returns their number. */
-static uint32_t list_open(const struct state *state, const struct decision_row *last,
-                          struct ulid ret[BATCHES_MAX])
+static uint32_t list_open_batches(const struct state *state, const struct decision_row *last,
+                                  struct ulid ret[BATCHES_MAX])
 {
     struct row row = {0};
     uint32_t n = 0;
@@ -52,13 +52,13 @@ static bool propose_next(struct control *c, struct turn *t, const struct decisio
 {
     uint32_t first = 0;
 
-    while (first < n && ulid_compare(&open[first], &c->executor.last) <= 0)
+    while (first < n && ulid_compare(&open[first], &c->executor.last_batch) <= 0)
         first++;
     for (uint32_t k = 0; k < n; k++) {
         const struct ulid *id = &open[(first + k) % n];
 
         if (execution_propose(c, t, last, id)) {
-            c->executor.last = *id;
+            c->executor.last_batch = *id;
             return true;
         }
     }
@@ -70,36 +70,37 @@ static bool propose_next(struct control *c, struct turn *t, const struct decisio
 static bool may_decide(const struct control *c, const struct turn *t,
                        const struct decision_row *last)
 {
-    const struct context *x = &c->context;
-    kith_time held_us =
-        kith_time_min(c->place.joined_us + EXECUTOR_HOLD, c->place.joining_from_us + HOLD_MAX);
+    const struct context *ctx = &c->context;
+    kith_time resume_us = kith_time_min(c->place.last_join_us + EXECUTOR_JOIN_PAUSE,
+                                        c->place.first_join_us + JOIN_PAUSE_MAX);
 
-    return t->now_us >= held_us && !x->halting && quorum_has_majority(quorum_of(&x->catalog)) &&
-           !state_clock_ahead(t->state) && !decision_lacks_rows(last, t);
+    return t->now_us >= resume_us && !ctx->halting &&
+           quorum_has_majority(quorum_of(&ctx->catalog)) && !state_is_clock_ahead(t->state) &&
+           !decision_lacks_rows(last, t);
 }
 
-kith_time executor_settle(struct control *c, struct turn *t)
+kith_time executor_reconcile(struct control *c, struct turn *t)
 {
     struct executor *e = &c->executor;
 
     if (e->idle)
         return KITH_NEVER;
-    if (t->now_us < e->at_us)
-        return e->at_us;
+    if (t->now_us < e->next_check_us)
+        return e->next_check_us;
     struct arena mem = {0};
     struct decision_row last = decision_read(t->state, &mem);
     struct ulid open[BATCHES_MAX];
-    uint32_t n = list_open(t->state, &last, open);
+    uint32_t n = list_open_batches(t->state, &last, open);
 
     e->idle = !n && !last.records_n;
     if (e->idle)
         ;
     else if (!is_executor(&c->context))
-        e->at_us = t->now_us + 5 * EXECUTOR_INTERVAL;
+        e->next_check_us = t->now_us + 5 * EXECUTOR_INTERVAL;
     else if (may_decide(c, t, &last) && propose_next(c, t, &last, open, n))
-        e->at_us = t->now_us + PROPOSER_TIMEOUT; /* Earlier if the decision row arrives. */
+        e->next_check_us = t->now_us + PROPOSER_TIMEOUT; /* Earlier if the decision row arrives. */
     else
-        e->at_us = t->now_us + EXECUTOR_INTERVAL;
+        e->next_check_us = t->now_us + EXECUTOR_INTERVAL;
     arena_deinit(&mem);
-    return e->idle ? KITH_NEVER : e->at_us;
+    return e->idle ? KITH_NEVER : e->next_check_us;
 }

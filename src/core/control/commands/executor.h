@@ -12,20 +12,20 @@
 #include "core/state/state.h"
 #include "core/state/turn.h"
 
-#define EXECUTOR_INTERVAL (200 * KITH_MS)  /* How often waiting and running steps are checked. */
-#define EXECUTOR_HOLD     (1500 * KITH_MS) /* Pause after a member joins. */
+#define EXECUTOR_INTERVAL   (200 * KITH_MS)  /* How often waiting and running steps are checked. */
+#define EXECUTOR_JOIN_PAUSE (1500 * KITH_MS) /* Pause after a member joins. */
 
 struct control;
 
 struct executor { /* A zeroed struct is valid. */
     bool idle;    /* no batch is open, and the last decision has no records */
-    kith_time at_us;
-    struct ulid last; /* The batch of the last proposal, for round robin. */
+    kith_time next_check_us;
+    struct ulid last_batch; /* The batch of the last proposal, for round robin. */
 };
 
 /* Handles a changed row of table batch or decision. */
 void executor_on_row(struct control *c, struct turn *t, const struct row *row);
 /* Proposes the next decision if one is due. Returns the time of the next call. */
-kith_time executor_settle(struct control *c, struct turn *t);
+kith_time executor_reconcile(struct control *c, struct turn *t);
 
 #endif

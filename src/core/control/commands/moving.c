@@ -9,22 +9,22 @@
 #include "core/wire/gen/heal.h"
 #include "lib/base/ascii.h"
 
-static bool refuse_move(struct draft *r, struct bytes service, const char *why)
+static bool refuse_move(struct draft *cmd, struct bytes service, const char *why)
 {
-    buf_str(&r->text, why);
-    draft_reject(r, service);
+    buf_str(&cmd->text, why);
+    draft_reject(cmd, service);
     return false;
 }
 
 /* Finds a member by name or id. If there is none, fails the request and returns false. */
-static bool find_node(struct draft *r, struct bytes name, struct ulid *ret)
+static bool find_node(struct draft *cmd, struct bytes name, struct ulid *ret)
 {
-    const struct member *m = members_find(r->control->context.catalog.members, name);
+    const struct member *m = members_find(cmd->control->context.catalog.members, name);
 
     if (m)
         *ret = m->id;
     else
-        turn_fail(r->turn, r->in, FAIL_CODE_NOT_FOUND,
+        turn_fail(cmd->turn, cmd->in, FAIL_CODE_NOT_FOUND,
                   "there is no host \"" BYTES_FMT "\", or the name is ambiguous: give its id",
                   BYTES_ARG(name));
     return m != NULL;
@@ -42,37 +42,37 @@ struct slot_move {
     struct bytes why; /* Empty if a user requested the move. */
 };
 
-static bool find_slot(struct draft *r, const struct change *request, struct slot_move *m)
+static bool find_slot(struct draft *cmd, const struct change *request, struct slot_move *m)
 {
     uint32_t wanted =
-        m->service->job ? 1 : service_wanted(&r->control->context.catalog, m->service);
+        m->service->job ? 1 : service_wanted_count(&cmd->control->context.catalog, m->service);
     uint64_t number = 0;
 
-    const struct catalog *c = &r->control->context.catalog;
-    const struct volume *anchor = volumes_anchor(c, service_spec(c, m->service));
+    const struct catalog *c = &cmd->control->context.catalog;
+    const struct volume *anchor = volumes_find_anchor(c, service_spec(c, m->service));
 
     if (anchor && request->empty && volume_is_directory(anchor->name))
         return refuse_move(
-            r, request->service,
-            arena_printf(&r->mem,
+            cmd, request->service,
+            arena_printf(&cmd->mem,
                          "its data directory is a volume: `kith volume promote " BYTES_FMT
                          "` continues with a copy. If there is none, `kith volume move " BYTES_FMT
                          " --empty` continues without data",
                          BYTES_ARG(anchor->name), BYTES_ARG(anchor->name)));
     if (anchor && !request->empty)
         return refuse_move(
-            r, request->service,
-            arena_printf(&r->mem,
+            cmd, request->service,
+            arena_printf(&cmd->mem,
                          "it runs where its volumes are: `kith volume move " BYTES_FMT
                          "` moves it with them",
                          BYTES_ARG(anchor->name)));
-    if (service_every_host(m->service))
-        return refuse_move(r, request->service,
+    if (service_is_per_host(m->service))
+        return refuse_move(cmd, request->service,
                            "it runs once on every host: there is nowhere to move");
     if (!request->slot.len && wanted != 1) {
-        buf_printf(&r->text, "it has %u slots: specify one, such as " BYTES_FMT "/0", wanted,
+        buf_printf(&cmd->text, "it has %u slots: specify one, such as " BYTES_FMT "/0", wanted,
                    BYTES_ARG(request->service));
-        draft_reject(r, request->service);
+        draft_reject(cmd, request->service);
         return false;
     }
     if (request->slot.len && !ascii_read_number(request->slot, UINT32_MAX, &number))
@@ -81,271 +81,278 @@ static bool find_slot(struct draft *r, const struct change *request, struct slot
     m->current = number < wanted ? catalog_placement(m->service, &m->slot) : NULL;
     if (number >= wanted)
         return refuse_move(
-            r, request->service,
-            arena_printf(&r->mem, "there is no such slot: it has %u, numbered from 0", wanted));
+            cmd, request->service,
+            arena_printf(&cmd->mem, "there is no such slot: it has %u, numbered from 0", wanted));
     if (!m->current)
-        return refuse_move(r, request->service,
+        return refuse_move(cmd, request->service,
                            "that slot has no host yet: `kith why` shows the reason");
-    m->data = hold_locate(&r->control->context.catalog, m->current);
-    m->has_data = hold_tracks_data(service_spec(&r->control->context.catalog, m->service));
+    m->data = hold_locate(&cmd->control->context.catalog, m->current);
+    m->has_data = hold_tracks_data(service_spec(&cmd->control->context.catalog, m->service));
     return true;
 }
 
-static void print_destination(struct draft *r, const struct slot_move *m, const struct ulid *to)
+static void print_destination(struct draft *cmd, const struct slot_move *m, const struct ulid *to)
 {
     struct buf slot = {0};
 
     slot_print(&slot, &m->slot);
-    buf_printf(&r->text, BYTES_FMT "/%s", BYTES_ARG(m->service->row.name), buf_cstr(&slot));
+    buf_printf(&cmd->text, BYTES_FMT "/%s", BYTES_ARG(m->service->row.name), buf_cstr(&slot));
     if (ulid_equal(to, &m->current->row.node))
-        buf_str(&r->text, " stays");
+        buf_str(&cmd->text, " stays");
     else
-        buf_str(&r->text, " moves");
+        buf_str(&cmd->text, " moves");
     if (!ulid_is_zero(to))
-        buf_printf(&r->text, " %s " BYTES_FMT, ulid_equal(to, &m->current->row.node) ? "on" : "to",
-                   BYTES_ARG(node_name(&r->control->context.catalog, to)));
+        buf_printf(&cmd->text, " %s " BYTES_FMT,
+                   ulid_equal(to, &m->current->row.node) ? "on" : "to",
+                   BYTES_ARG(node_name(&cmd->control->context.catalog, to)));
     buf_deinit(&slot);
 }
 
-static void write_placement(struct draft *r, const struct slot_move *m, struct placement_row *row)
+static void write_placement(struct draft *cmd, const struct slot_move *m, struct placement_row *row)
 {
     struct bytes reason = m->why.len ? m->why : bytes_str("a user requested the move");
 
     row->reasons = &reason;
     row->reasons_n = 1;
-    row->cause = r->id;
-    if (place_write(&r->control->context, r->turn, m->service, &m->slot, row))
-        draft_accept(r);
+    row->cause = cmd->id;
+    if (place_write(&cmd->control->context, cmd->turn, m->service, &m->slot, row))
+        draft_accept(cmd);
     else
-        (void)refuse_move(r, m->service->row.name, "its placement could not be written");
+        (void)refuse_move(cmd, m->service->row.name, "its placement could not be written");
 }
 
 /* Moves the slot without its data, which stays on the dead host. */
-static void move_empty(struct draft *r, struct slot_move *m)
+static void move_without_data(struct draft *cmd, struct slot_move *m)
 {
-    const struct catalog *c = &r->control->context.catalog;
+    const struct catalog *c = &cmd->control->context.catalog;
     const struct ulid *data =
         ulid_is_zero(&m->data.lineage) ? &m->current->row.instance : &m->data.lineage;
     struct placement_row row = {
-        .data = r->id, .data_from = *data, .to = m->to, .run_ms = m->current->row.run_ms};
+        .data = cmd->id, .data_from = *data, .to = m->to, .run_ms = m->current->row.run_ms};
 
     if (!m->has_data || ulid_is_zero(&m->data.node)) {
-        (void)refuse_move(r, m->service->row.name,
+        (void)refuse_move(cmd, m->service->row.name,
                           "it has no data to leave behind: move it without --empty");
         return;
     }
     if (node_is_alive(c, &m->data.node)) {
-        (void)refuse_move(r, m->service->row.name,
+        (void)refuse_move(cmd, m->service->row.name,
                           "its data is on a live host and moves with it: omit --empty");
         return;
     }
-    print_destination(r, m, &m->to);
-    buf_printf(&r->text, ", and starts without the data on " BYTES_FMT,
+    print_destination(cmd, m, &m->to);
+    buf_printf(&cmd->text, ", and starts without the data on " BYTES_FMT,
                BYTES_ARG(node_display_name(c, &m->data.node)));
-    write_placement(r, m, &row);
+    write_placement(cmd, m, &row);
 }
 
-static void move_with_data(struct draft *r, struct slot_move *m)
+static void move_with_data(struct draft *cmd, struct slot_move *m)
 {
-    struct control *c = r->control;
+    struct control *c = cmd->control;
     struct placement_row row = {.node = m->current->row.node, .instance = m->current->row.instance};
     const struct ulid *wanted = ulid_is_zero(&m->to) ? NULL : &m->to;
 
     if (m->has_data && !node_is_alive(&c->context.catalog, &m->data.node)) {
         buf_printf(
-            &r->text,
+            &cmd->text,
             "its data is on " BYTES_FMT
             ", which is down: wait for that host, or use --empty to start the slot without the data",
             BYTES_ARG(node_display_name(&c->context.catalog, &m->data.node)));
-        draft_reject(r, m->service->row.name);
+        draft_reject(cmd, m->service->row.name);
         return;
     }
     if (m->has_data && ulid_is_zero(&row.node)) {
         (void)refuse_move(
-            r, m->service->row.name,
+            cmd, m->service->row.name,
             "data can move only while its slot is placed, and this slot is waiting for its host: see `kith why`");
         return;
     }
     if (service_spec(&c->context.catalog, m->service)->partition == PARTITION_OWNER &&
         !ulid_is_zero(&row.node) && !node_is_alive(&c->context.catalog, &row.node)) {
         (void)refuse_move(
-            r, m->service->row.name,
+            cmd, m->service->row.name,
             "its owner is unreachable, and may still run it: wait for that host, or `kith forget` it");
         return;
     }
     if (wanted && ulid_equal(wanted, &row.node)) {
         row.to = row.node;
-    } else if (!place_target(&c->place, &c->context, r->turn, m->service, &m->slot, wanted,
-                             &row.to)) {
+    } else if (!place_pick_target(&c->place, &c->context, cmd->turn, m->service, &m->slot, wanted,
+                                  &row.to)) {
         (void)refuse_move(
-            r, m->service->row.name,
+            cmd, m->service->row.name,
             wanted ? "that host is down, or cannot run it: `kith why-not` shows the reason"
                    : "no other host can run it: `kith why-not` shows the reason");
         return;
     }
-    print_destination(r, m, &row.to);
+    print_destination(cmd, m, &row.to);
     if (m->has_data && !ulid_equal(&row.to, &row.node))
-        buf_str(&r->text, " with its data");
-    const struct mount_spec *path = hold_host_path(service_spec(&c->context.catalog, m->service));
+        buf_str(&cmd->text, " with its data");
+    const struct mount_spec *path =
+        hold_find_host_path(service_spec(&c->context.catalog, m->service));
 
     if (path && !ulid_equal(&row.to, &row.node))
-        buf_printf(&r->text, "; warning: the files in " BYTES_FMT " do not move",
+        buf_printf(&cmd->text, "; warning: the files in " BYTES_FMT " do not move",
                    BYTES_ARG(path->host));
-    write_placement(r, m, &row);
+    write_placement(cmd, m, &row);
 }
 
-static void move_job(struct draft *r, struct slot_move *m)
+static void move_job(struct draft *cmd, struct slot_move *m)
 {
-    struct control *c = r->control;
+    struct control *c = cmd->control;
     const struct ulid *wanted = ulid_is_zero(&m->to) ? NULL : &m->to;
     struct ulid to = m->to;
     const char *why = NULL;
 
     if (!m->has_data || ulid_is_zero(&m->data.node))
         why = "it is a job without data: each run is placed separately";
-    else if (members_feature(c->context.catalog.members) < FEATURE_STORAGE)
+    else if (members_feature_level(c->context.catalog.members) < FEATURE_STORAGE)
         why = "some hosts run a version that cannot move the data of a job: upgrade them first";
     else if (!node_is_alive(&c->context.catalog, &m->data.node))
         why =
             "its data is on a host that is down: wait for that host, or use --empty to run without the data";
     else if (!ulid_equal(&to, &m->data.node) &&
-             !place_target(&c->place, &c->context, r->turn, m->service, &m->slot, wanted, &to))
+             !place_pick_target(&c->place, &c->context, cmd->turn, m->service, &m->slot, wanted,
+                                &to))
         why = "no matching host can run it: `kith why-not` shows the reason";
-    else if (!slot_handover_send_job(&c->context, r->turn, m->service, &to, &r->id))
+    else if (!slot_handover_send_job(&c->context, cmd->turn, m->service, &to, &cmd->id))
         why = "its placement could not be written";
     if (why) {
-        (void)refuse_move(r, m->service->row.name, why);
+        (void)refuse_move(cmd, m->service->row.name, why);
         return;
     }
-    buf_printf(&r->text, "the data of " BYTES_FMT " %s " BYTES_FMT, BYTES_ARG(m->service->row.name),
+    buf_printf(&cmd->text, "the data of " BYTES_FMT " %s " BYTES_FMT,
+               BYTES_ARG(m->service->row.name),
                ulid_equal(&to, &m->data.node) ? "stays on" : "moves between two runs to",
                BYTES_ARG(node_name(&c->context.catalog, &to)));
-    draft_accept(r);
+    draft_accept(cmd);
 }
 
 /* An instance that is moved to a drained host would be stopped twice, and end up on another host. */
-static bool is_sent_to_drained(const struct context *c, const struct slot_move *m)
+static bool is_target_drained(const struct context *c, const struct slot_move *m)
 {
     return drains_has(&c->drains, &m->to) && !ulid_equal(&m->to, &m->current->row.node) &&
            !ulid_equal(&m->to, &m->data.node);
 }
 
-void moving_move(struct draft *r, const struct change *request)
+void moving_execute_move(struct draft *cmd, const struct change *request)
 {
-    struct slot_move m = {.service = catalog_find(&r->control->context.catalog, request->service),
+    struct slot_move m = {.service = catalog_find(&cmd->control->context.catalog, request->service),
                           .why = request->why};
 
     if (!m.service) {
-        turn_fail(r->turn, r->in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,
+        turn_fail(cmd->turn, cmd->in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,
                   BYTES_ARG(request->service));
         return;
     }
-    draft_service(r, &m.service->id);
-    if (members_feature(r->control->context.catalog.members) < MOVING_LEVEL) {
-        (void)refuse_move(r, request->service,
+    draft_add_service(cmd, &m.service->id);
+    if (members_feature_level(cmd->control->context.catalog.members) < MOVING_LEVEL) {
+        (void)refuse_move(cmd, request->service,
                           "some hosts run an earlier version: upgrade them first");
         return;
     }
-    if ((request->node.len && !find_node(r, request->node, &m.to)) || !find_slot(r, request, &m))
+    if ((request->node.len && !find_node(cmd, request->node, &m.to)) ||
+        !find_slot(cmd, request, &m))
         return;
-    if (is_sent_to_drained(&r->control->context, &m))
+    if (is_target_drained(&cmd->control->context, &m))
         (void)refuse_move(
-            r, request->service,
-            arena_printf(&r->mem, BYTES_FMT " is drained: run `kith undrain " BYTES_FMT "` first",
+            cmd, request->service,
+            arena_printf(&cmd->mem, BYTES_FMT " is drained: run `kith undrain " BYTES_FMT "` first",
                          BYTES_ARG(request->node), BYTES_ARG(request->node)));
     else if (request->empty)
-        move_empty(r, &m);
+        move_without_data(cmd, &m);
     else if (m.service->job)
-        move_job(r, &m);
+        move_job(cmd, &m);
     else
-        move_with_data(r, &m);
+        move_with_data(cmd, &m);
 }
 
 /* ---- draining a host ---- */
 
 /* Counts the movable slots on the host, and adds their services to the command. */
-static uint32_t count_slots(struct draft *r, const struct ulid *node)
+static uint32_t count_slots(struct draft *cmd, const struct ulid *node)
 {
     struct service *s;
     struct placement *p;
     uint32_t count = 0;
 
-    SERVICES_FOREACH(s, &r->control->context.catalog)
+    SERVICES_FOREACH(s, &cmd->control->context.catalog)
     {
         uint32_t before = count;
 
-        TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+        TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
         count += ulid_equal(&p->row.node, node) && p->slot.len != SLOT_NODE_LEN;
-        if (count > before && r->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
-            draft_service(r, &s->id);
+        if (count > before && cmd->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
+            draft_add_service(cmd, &s->id);
     }
     return count;
 }
 
-static void report_drain(struct draft *r, const struct ulid *node, struct bytes name)
+static void report_drain(struct draft *cmd, const struct ulid *node, struct bytes name)
 {
-    const struct catalog *c = &r->control->context.catalog;
-    uint32_t slots = count_slots(r, node);
+    const struct catalog *c = &cmd->control->context.catalog;
+    uint32_t slots = count_slots(cmd, node);
     const struct service *s;
 
-    buf_printf(&r->text, BYTES_FMT " is drained: %u slot%s elsewhere", BYTES_ARG(name), slots,
+    buf_printf(&cmd->text, BYTES_FMT " is drained: %u slot%s elsewhere", BYTES_ARG(name), slots,
                slots == 1 ? " moves" : "s move");
     SERVICES_FOREACH(s, c)
     {
         struct data_location data =
-            s->job ? hold_locate(c, service_placements(s)) : (struct data_location){0};
+            s->job ? hold_locate(c, service_first_placement(s)) : (struct data_location){0};
 
         if (s->job && service_spec(c, s)->data == DATA_KIND_STATE && ulid_equal(&data.node, node) &&
-            members_feature(c->members) < FEATURE_STORAGE)
-            buf_printf(&r->text, "; warning: the job " BYTES_FMT " stays, with its data",
+            members_feature_level(c->members) < FEATURE_STORAGE)
+            buf_printf(&cmd->text, "; warning: the job " BYTES_FMT " stays, with its data",
                        BYTES_ARG(s->row.name));
         const struct mount_spec *path =
-            service_is_placed_on(s, node) ? hold_host_path(service_spec(c, s)) : NULL;
+            service_is_placed_on(s, node) ? hold_find_host_path(service_spec(c, s)) : NULL;
 
         if (path)
-            buf_printf(&r->text, "; warning: " BYTES_FMT " stays, because it writes to " BYTES_FMT,
+            buf_printf(&cmd->text,
+                       "; warning: " BYTES_FMT " stays, because it writes to " BYTES_FMT,
                        BYTES_ARG(s->row.name), BYTES_ARG(path->host));
     }
 }
 
 /* An undrain overrides the quarantine that auto-remediation imposed. Earlier failures on the host no longer count. */
-static void end_quarantine(struct draft *r, const struct ulid *node)
+static void end_quarantine(struct draft *cmd, const struct ulid *node)
 {
-    const struct heal_rest_row row = {.until_ms = r->turn->wall_us / KITH_MS};
-    struct bytes key = bytes_str(arena_printf(&r->mem, QUARANTINE_PREFIX "%s", ulid_text(node).s));
+    const struct heal_rest_row row = {.until_ms = cmd->turn->wall_us / KITH_MS};
+    struct bytes key =
+        bytes_str(arena_printf(&cmd->mem, QUARANTINE_PREFIX "%s", ulid_text(node).s));
 
-    if (!alert_row_put(r->turn, key, &heal_rest_row_struct, &row, QUARANTINE_LIFT_KEEP))
-        quarantines_on_row(&r->control->context.quarantines, r->turn->state, key);
+    if (!alert_row_put(cmd->turn, key, &heal_rest_row_struct, &row, QUARANTINE_LIFT_TTL))
+        quarantines_on_row(&cmd->control->context.quarantines, cmd->turn->state, key);
 }
 
-void moving_drain(struct draft *r, const struct change *request, bool on)
+void moving_execute_drain(struct draft *cmd, const struct change *request, bool on)
 {
-    struct control *c = r->control;
+    struct control *c = cmd->control;
     struct ulid node;
 
-    if (!find_node(r, request->node, &node))
+    if (!find_node(cmd, request->node, &node))
         return;
     struct bytes name = node_name(&c->context.catalog, &node);
 
-    if (on && members_feature(c->context.catalog.members) < MOVING_LEVEL) {
-        (void)refuse_move(r, (struct bytes){0},
+    if (on && members_feature_level(c->context.catalog.members) < MOVING_LEVEL) {
+        (void)refuse_move(cmd, (struct bytes){0},
                           "some hosts run an earlier version: upgrade them first");
         return;
     }
     bool quarantined =
-        !on && quarantines_has(&c->context.quarantines, &node, r->turn->wall_us / KITH_MS);
+        !on && quarantines_has(&c->context.quarantines, &node, cmd->turn->wall_us / KITH_MS);
 
     if (quarantined)
-        end_quarantine(r, &node);
+        end_quarantine(cmd, &node);
     if (drains_has(&c->context.drains, &node) == on && !quarantined)
-        buf_printf(&r->text, BYTES_FMT " is already %s", BYTES_ARG(name),
+        buf_printf(&cmd->text, BYTES_FMT " is already %s", BYTES_ARG(name),
                    on ? "drained" : "schedulable");
     else if (on)
-        report_drain(r, &node, name);
+        report_drain(cmd, &node, name);
     else
-        buf_printf(&r->text, BYTES_FMT " is schedulable again", BYTES_ARG(name));
-    relocation_set_drain(r, &node, on);
-    draft_accept(r);
+        buf_printf(&cmd->text, BYTES_FMT " is schedulable again", BYTES_ARG(name));
+    relocation_set_drain(cmd, &node, on);
+    draft_accept(cmd);
 }
 
 bool moving_is_done(const struct context *c, const struct ulid *service)
@@ -357,11 +364,11 @@ bool moving_is_done(const struct context *c, const struct ulid *service)
     if (!s)
         return true;
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (instance_is_running(&c->catalog, i) && !instance_placed(&c->catalog, i))
+        if (instance_is_running(&c->catalog, i) && !instance_is_placed(&c->catalog, i))
             return false; /* The old instance has not stopped yet. */
     }
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         if (p->slot.len != SLOT_NODE_LEN && service_wants_slot(&c->catalog, s, &p->slot) &&
             (placement_is_moving(p) || drains_has(&c->drains, &p->row.node)))

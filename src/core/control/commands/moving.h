@@ -12,8 +12,8 @@
 struct context;
 
 /* These execute or refuse the command, and send the response. `on` is false for an undrain. */
-void moving_move(struct draft *r, const struct change *request);
-void moving_drain(struct draft *r, const struct change *request, bool on);
+void moving_execute_move(struct draft *cmd, const struct change *request);
+void moving_execute_drain(struct draft *cmd, const struct change *request, bool on);
 
 /* Whether all moves of the service's slots are complete, in this host's view. */
 bool moving_is_done(const struct context *c, const struct ulid *service);

@@ -24,22 +24,23 @@ static bool parse_key_id(struct bytes key, const char *prefix, struct ulid *ret)
            ulid_parse(ret, bytes_of(key.data + len, key.len - len)) == 0;
 }
 
-static struct bytes key_of(struct arena *mem, const char *prefix, const struct ulid *id)
+static struct bytes make_key(struct arena *mem, const char *prefix, const struct ulid *id)
 {
     return bytes_str(arena_printf(mem, "%s%s", prefix, ulid_text(id).s));
 }
 
-static void put_request_row(struct draft *r, const char *prefix, const struct ulid *id,
-                            kith_time keep_us)
+static void put_request_row(struct draft *cmd, const char *prefix, const struct ulid *id,
+                            kith_time ttl_us)
 {
-    struct stay_row row = {.command = r->id, .at_ms = r->turn->wall_us / KITH_MS};
-    struct bytes key = key_of(&r->mem, prefix, id);
+    struct stay_row row = {.command = cmd->id, .at_ms = cmd->turn->wall_us / KITH_MS};
+    struct bytes key = make_key(&cmd->mem, prefix, id);
     struct buf value = {0};
 
     stay_row_encode(&value, &row);
-    if (state_put(r->turn->state, TABLE_ID_CLUSTER, key, buf_bytes(&value), /* major= */ 0,
-                  keep_us ? row.at_ms + keep_us / KITH_MS : 0) == 0)
-        relocation_on_row(r->control, r->turn, state_get(r->turn->state, TABLE_ID_CLUSTER, key));
+    if (state_put(cmd->turn->state, TABLE_ID_CLUSTER, key, buf_bytes(&value), /* major= */ 0,
+                  ttl_us ? row.at_ms + ttl_us / KITH_MS : 0) == 0)
+        relocation_on_row(cmd->control, cmd->turn,
+                          state_get(cmd->turn->state, TABLE_ID_CLUSTER, key));
     buf_deinit(&value);
 }
 
@@ -65,14 +66,14 @@ static const struct row *find_data(const struct catalog *c, const struct turn *t
     return NULL;
 }
 
-static void drop_data(struct draft *r, const struct change *request)
+static void drop_data(struct draft *cmd, const struct change *request)
 {
-    const struct catalog *c = &r->control->context.catalog;
+    const struct catalog *c = &cmd->control->context.catalog;
     struct data_row decoded;
     struct ulid node;
 
-    if (!find_data(c, r->turn, request->service, &request->data, &decoded, &node, &r->mem)) {
-        turn_fail(r->turn, r->in, FAIL_CODE_NOT_FOUND,
+    if (!find_data(c, cmd->turn, request->service, &request->data, &decoded, &node, &cmd->mem)) {
+        turn_fail(cmd->turn, cmd->in, FAIL_CODE_NOT_FOUND,
                   "no host has data %s of " BYTES_FMT ": `kith data " BYTES_FMT "` lists its data",
                   ulid_text(&request->data).s, BYTES_ARG(request->service),
                   BYTES_ARG(request->service));
@@ -83,87 +84,88 @@ static void drop_data(struct draft *r, const struct change *request)
     const struct volume *volume = volumes_get(&c->volumes, &request->data);
 
     if (hold_is_current(c, &decoded, volume ? &volume->home : &node, &request->data)) {
-        buf_printf(&r->text, "slot " BYTES_FMT " is using this data: `kith rm` the service first",
+        buf_printf(&cmd->text, "slot " BYTES_FMT " is using this data: `kith rm` the service first",
                    BYTES_ARG(decoded.slot));
-        draft_reject(r, request->service);
+        draft_reject(cmd, request->service);
         return;
     }
-    buf_printf(&r->text, BYTES_FMT " removes data %s of slot " BYTES_FMT, BYTES_ARG(host),
+    buf_printf(&cmd->text, BYTES_FMT " removes data %s of slot " BYTES_FMT, BYTES_ARG(host),
                ulid_text(&request->data).s, BYTES_ARG(decoded.slot));
     if (!node_is_alive(c, &node))
-        buf_str(&r->text, " when it comes back");
-    put_request_row(r, DROP, &request->data, DROP_DATA_KEEP);
-    r->altered.irreversible = "it removed data";
-    draft_accept(r);
+        buf_str(&cmd->text, " when it comes back");
+    put_request_row(cmd, DROP, &request->data, DROP_DATA_TTL);
+    cmd->altered.irreversible = "it removed data";
+    draft_accept(cmd);
 }
 
-uint32_t relocation_drop_all(struct draft *r, struct bytes service)
+uint32_t relocation_drop_all(struct draft *cmd, struct bytes service)
 {
     struct ulid *all = NULL;
     struct row row = {0};
     uint32_t n = 0;
 
     /* Collect the lineages first: dropping one deletes this host's row from the table being walked. */
-    while (state_walk(r->turn->state, TABLE_ID_DATA, &row)) {
+    while (state_walk(cmd->turn->state, TABLE_ID_DATA, &row)) {
         struct data_row decoded;
         struct wire_error err;
 
-        if (data_row_decode(&decoded, row.value, &r->mem, &err) ||
-            !references_same_service(&r->control->context.catalog, decoded.service, service))
+        if (data_row_decode(&decoded, row.value, &cmd->mem, &err) ||
+            !references_same_service(&cmd->control->context.catalog, decoded.service, service))
             continue;
         all = mem_grow(all, n + 1, sizeof(*all));
         memcpy(all[n++].b, row.key.data + sizeof(all->b), sizeof(all->b));
     }
     for (uint32_t k = 0; k < n; k++)
-        put_request_row(r, DROP, &all[k], DROP_DATA_KEEP);
+        put_request_row(cmd, DROP, &all[k], DROP_DATA_TTL);
     mem_free(all);
     return n;
 }
 
-void relocation_set_drain(struct draft *r, const struct ulid *node, bool on)
+void relocation_set_drain(struct draft *cmd, const struct ulid *node, bool on)
 {
-    struct bytes key = key_of(&r->mem, DRAIN, node);
+    struct bytes key = make_key(&cmd->mem, DRAIN, node);
     struct row gone = {.table = TABLE_ID_CLUSTER, .key = key, .flags = ROW_TOMBSTONE};
 
-    if (drains_has(&r->control->context.drains, node) != on)
-        altered_add(&r->altered, &(struct alteration){.of = *node,
-                                                      .aspect = ASPECT_DRAINED,
-                                                      .from = {.number = !on},
-                                                      .to = {.number = on}});
+    if (drains_has(&cmd->control->context.drains, node) != on)
+        altered_add(&cmd->altered, &(struct alteration){.of = *node,
+                                                        .aspect = ASPECT_DRAINED,
+                                                        .from = {.number = !on},
+                                                        .to = {.number = on}});
     if (on)
-        put_request_row(r, DRAIN, node, /* keep_us= */ 0);
-    else if (!context_delete(&r->control->context, r->turn, TABLE_ID_CLUSTER, key, /* major= */ 0))
-        relocation_on_row(r->control, r->turn, &gone);
+        put_request_row(cmd, DRAIN, node, /* ttl_us= */ 0);
+    else if (!context_delete(&cmd->control->context, cmd->turn, TABLE_ID_CLUSTER, key,
+                             /* major= */ 0))
+        relocation_on_row(cmd->control, cmd->turn, &gone);
 }
 
-static void request_rebalance(struct draft *r)
+static void request_rebalance(struct draft *cmd)
 {
-    if (members_feature(r->control->context.catalog.members) < MOVING_LEVEL) {
-        buf_str(&r->text, "some hosts run an earlier version: upgrade them first");
-        draft_reject(r, (struct bytes){0});
+    if (members_feature_level(cmd->control->context.catalog.members) < MOVING_LEVEL) {
+        buf_str(&cmd->text, "some hosts run an earlier version: upgrade them first");
+        draft_reject(cmd, (struct bytes){0});
         return;
     }
-    buf_str(&r->text,
+    buf_str(&cmd->text,
             "instances move off busy hosts, one at a time, while their services are healthy");
-    put_request_row(r, REBALANCE, &(struct ulid){0}, REBALANCE_KEEP);
-    draft_accept(r);
+    put_request_row(cmd, REBALANCE, &(struct ulid){0}, REBALANCE_TTL);
+    draft_accept(cmd);
 }
 
-bool relocation_execute(struct draft *r, const struct change *request)
+bool relocation_execute(struct draft *cmd, const struct change *request)
 {
     switch (request->kind) {
     case COMMAND_KIND_MOVE:
-        moving_move(r, request);
+        moving_execute_move(cmd, request);
         return true;
     case COMMAND_KIND_DRAIN:
     case COMMAND_KIND_UNDRAIN:
-        moving_drain(r, request, request->kind == COMMAND_KIND_DRAIN);
+        moving_execute_drain(cmd, request, request->kind == COMMAND_KIND_DRAIN);
         return true;
     case COMMAND_KIND_DROP_DATA:
-        drop_data(r, request);
+        drop_data(cmd, request);
         return true;
     case COMMAND_KIND_REBALANCE:
-        request_rebalance(r);
+        request_rebalance(cmd);
         return true;
     default:
         return false;
@@ -172,7 +174,7 @@ bool relocation_execute(struct draft *r, const struct change *request)
 
 /* ---- on every host ---- */
 
-/* Ignores requests older than REBALANCE_KEEP. */
+/* Ignores requests older than REBALANCE_TTL. */
 static void on_rebalance_row(struct balance *balance, struct context *c, const struct turn *t,
                              const struct row *row)
 {
@@ -181,7 +183,7 @@ static void on_rebalance_row(struct balance *balance, struct context *c, const s
     struct wire_error err;
 
     if (stay_row_decode(&decoded, row->value, &mem, &err) == 0 &&
-        decoded.at_ms + REBALANCE_KEEP / KITH_MS > t->wall_us / KITH_MS) {
+        decoded.at_ms + REBALANCE_TTL / KITH_MS > t->wall_us / KITH_MS) {
         balance_request_now(balance, decoded.at_ms);
         c->dirty = true;
     }

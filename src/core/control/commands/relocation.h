@@ -7,7 +7,7 @@
  *
  *   drain/NODE     move everything off this host that can run elsewhere
  *   rebalance/     a user requested rebalancing (placement/balance.h)
- *   drop/LINEAGE   the host removes that directory, if it is up within DROP_DATA_KEEP
+ *   drop/LINEAGE   the host removes that directory, if it is up within DROP_DATA_TTL
  */
 #include "core/control/commands/draft.h"
 #include "core/wire/gen/client.h"
@@ -16,17 +16,17 @@
  * identifies its directory. */
 struct control;
 
-#define DROP_DATA_KEEP (30 * 24 * KITH_HOUR)
-#define REBALANCE_KEEP (1 * KITH_HOUR)
+#define DROP_DATA_TTL (30 * 24 * KITH_HOUR)
+#define REBALANCE_TTL (1 * KITH_HOUR)
 
 /* Executes or refuses the command, and sends the response. Returns false if it is none of these commands. */
-bool relocation_execute(struct draft *r, const struct change *request);
+bool relocation_execute(struct draft *cmd, const struct change *request);
 
 /* Drops a service's data on all hosts. Returns the number of directories. */
-uint32_t relocation_drop_all(struct draft *r, struct bytes service);
+uint32_t relocation_drop_all(struct draft *cmd, struct bytes service);
 
 /* Writes or deletes a host's drain row. */
-void relocation_set_drain(struct draft *r, const struct ulid *node, bool on);
+void relocation_set_drain(struct draft *cmd, const struct ulid *node, bool on);
 
 /* Handles a changed row of table cluster. */
 void relocation_on_row(struct control *c, struct turn *t, const struct row *row);

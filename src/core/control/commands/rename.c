@@ -13,27 +13,27 @@
 #include "core/control/services/references.h"
 #include "lib/base/name_syntax.h"
 
-bool rename_is_free(struct draft *r, struct bytes name, const struct service *taker)
+bool rename_is_name_free(struct draft *cmd, struct bytes name, const struct service *taker)
 {
-    const struct catalog *c = &r->control->context.catalog;
+    const struct catalog *c = &cmd->control->context.catalog;
     const struct service *owner = catalog_find(c, name), *holder;
     const char *key;
 
     if (!owner || owner == taker || bytes_equal(owner->row.name, name))
         return true;
-    holder = references_holder(c, name, &key);
+    holder = references_find_user(c, name, &key);
     if (!holder)
         return true;
     const struct service_spec *spec = service_spec(c, owner);
 
-    buf_printf(&r->text, BYTES_FMT " is a previous name of " BYTES_FMT, BYTES_ARG(name),
+    buf_printf(&cmd->text, BYTES_FMT " is a previous name of " BYTES_FMT, BYTES_ARG(name),
                BYTES_ARG(owner->row.name));
     if (spec && hold_tracks_data(spec) && bytes_equal(spec_data_dir(spec), name))
-        buf_printf(&r->text,
+        buf_printf(&cmd->text,
                    ", whose data is stored under it: write " BYTES_FMT ", or choose another name",
                    BYTES_ARG(owner->row.name));
     else
-        buf_printf(&r->text,
+        buf_printf(&cmd->text,
                    ", and " BYTES_FMT " still lists it under `%s:`. Write " BYTES_FMT
                    ", or free the name with `kith registry migrate`",
                    BYTES_ARG(holder->row.name), key, BYTES_ARG(owner->row.name));
@@ -49,9 +49,9 @@ static bool is_among(const struct bytes *names, uint32_t n, struct bytes name)
     return n > 0;
 }
 
-static bool validate_allow_lists(struct draft *r, const struct service *s, struct bytes name)
+static bool validate_allow_lists(struct draft *cmd, const struct service *s, struct bytes name)
 {
-    const struct catalog *c = &r->control->context.catalog;
+    const struct catalog *c = &cmd->control->context.catalog;
     const struct service *other;
 
     SERVICES_FOREACH(other, c)
@@ -61,13 +61,13 @@ static bool validate_allow_lists(struct draft *r, const struct service *s, struc
 
         if (m && other == s) {
             buf_str(
-                &r->text,
+                &cmd->text,
                 "it has `allow:`, and its callers' addresses depend on its name: apply it without `allow:` first");
             return false;
         }
-        if (m && validate_is_allowed(r->in->permissions, ACCESS_RIGHT_RUN, other->row.name) &&
+        if (m && validate_is_allowed(cmd->in->permissions, ACCESS_RIGHT_RUN, other->row.name) &&
             is_among(m->allow, m->allow_n, s->row.name) && !is_among(m->allow, m->allow_n, name)) {
-            buf_printf(&r->text,
+            buf_printf(&cmd->text,
                        BYTES_FMT " allows it by its name: add " BYTES_FMT " to that list first",
                        BYTES_ARG(other->row.name), BYTES_ARG(name));
             return false;
@@ -76,22 +76,22 @@ static bool validate_allow_lists(struct draft *r, const struct service *s, struc
     return true;
 }
 
-static bool validate_realms(struct draft *r, const struct service *s, struct bytes name)
+static bool validate_realms(struct draft *cmd, const struct service *s, struct bytes name)
 {
     struct row row = {0};
     struct realm realm;
 
-    while (realm_rows_next(r->turn->state, &row, &realm, &r->mem)) {
+    while (realm_rows_next(cmd->turn->state, &row, &realm, &cmd->mem)) {
         if (!realm_has_service(&realm.row, s->row.name) && !realm_has_service(&realm.row, name))
             continue;
-        buf_printf(&r->text, "the realm " BYTES_FMT " shares it with another cluster by its name",
+        buf_printf(&cmd->text, "the realm " BYTES_FMT " shares it with another cluster by its name",
                    BYTES_ARG(realm.name));
         return false;
     }
     return true;
 }
 
-static bool validate_roles(struct draft *r, const struct service *s, struct bytes name)
+static bool validate_roles(struct draft *cmd, const struct service *s, struct bytes name)
 {
     struct authority_verdict verdict;
     struct arena mem = {0};
@@ -99,75 +99,76 @@ static bool validate_roles(struct draft *r, const struct service *s, struct byte
     struct wire_error err;
     bool restricted = false, by_new = false;
 
-    for (struct row row = {0}; !restricted && state_walk(r->turn->state, TABLE_ID_ROLE, &row);) {
+    for (struct row row = {0}; !restricted && state_walk(cmd->turn->state, TABLE_ID_ROLE, &row);) {
         arena_reset(&mem);
         restricted = role_row_decode(&role, row.value, &mem, &err) == 0 &&
                      (name_rules_is_bypassed(&role, s->row.name, name, &verdict) ||
                       (by_new = name_rules_is_bypassed(&role, name, s->row.name, &verdict)));
     }
     if (restricted) {
-        buf_printf(&r->text, "the role " BYTES_FMT " restricts it by its %sname (",
+        buf_printf(&cmd->text, "the role " BYTES_FMT " restricts it by its %sname (",
                    BYTES_ARG(verdict.role), by_new ? "new " : "");
-        access_print_rule(&r->text, &verdict.rule);
-        buf_printf(&r->text, "): give that role the same rule for service:" BYTES_FMT " first",
+        access_print_rule(&cmd->text, &verdict.rule);
+        buf_printf(&cmd->text, "): give that role the same rule for service:" BYTES_FMT " first",
                    BYTES_ARG(by_new ? s->row.name : name));
     }
     arena_deinit(&mem);
     return !restricted;
 }
 
-bool rename_validate(struct draft *r, const struct service *s, struct bytes name)
+bool rename_validate(struct draft *cmd, const struct service *s, struct bytes name)
 {
-    const struct catalog *c = &r->control->context.catalog;
+    const struct catalog *c = &cmd->control->context.catalog;
     const struct service_spec *spec = service_spec(c, s);
-    size_t text_len = r->text.len;
+    size_t text_len = cmd->text.len;
 
-    if (!label_ok(name))
-        buf_str(&r->text, VALIDATE_NAME_RULE);
+    if (!label_is_valid(name))
+        buf_str(&cmd->text, VALIDATE_NAME_RULE);
     else if (spec && spec->stack.name.len)
-        buf_str(&r->text,
+        buf_str(&cmd->text,
                 "a service of a stack cannot be renamed: change its name in the stack's file");
     else if (bytes_equal(s->row.name, name))
-        buf_str(&r->text, "it already has that name");
-    else if (catalog_named(c, name))
-        buf_printf(&r->text, "the service " BYTES_FMT " already exists", BYTES_ARG(name));
+        buf_str(&cmd->text, "it already has that name");
+    else if (catalog_find_current(c, name))
+        buf_printf(&cmd->text, "the service " BYTES_FMT " already exists", BYTES_ARG(name));
     else if (bytes_equal_str(s->row.name, BUS_SERVICE) || bytes_equal_str(name, BUS_SERVICE))
-        buf_str(&r->text, "the message bus must have the name " BUS_SERVICE);
-    else if (!catalog_find(c, name) && spec && references_have(spec, name))
-        buf_printf(&r->text, "it refers to " BYTES_FMT ", and would then refer to itself",
+        buf_str(&cmd->text, "the message bus must have the name " BUS_SERVICE);
+    else if (!catalog_find(c, name) && spec && references_use_name(spec, name))
+        buf_printf(&cmd->text, "it refers to " BYTES_FMT ", and would then refer to itself",
                    BYTES_ARG(name));
     else if (!catalog_find(c, name) && validate_closes_cycle(c, s, name))
-        buf_printf(&r->text,
+        buf_printf(&cmd->text,
                    "one of its dependencies needs a service " BYTES_FMT ": that would be a cycle",
                    BYTES_ARG(name));
     else if (!catalog_find(c, name) && spec && validate_affinity_closes_cycle(c, spec, name))
-        buf_printf(&r->text,
+        buf_printf(&cmd->text,
                    "a service in its place.with waits for a service " BYTES_FMT
                    ": that would be a cycle",
                    BYTES_ARG(name));
-    return r->text.len == text_len && rename_is_free(r, name, s) && validate_realms(r, s, name) &&
-           validate_allow_lists(r, s, name) && validate_roles(r, s, name);
+    return cmd->text.len == text_len && rename_is_name_free(cmd, name, s) &&
+           validate_realms(cmd, s, name) && validate_allow_lists(cmd, s, name) &&
+           validate_roles(cmd, s, name);
 }
 
-void rename_service(struct draft *r, const struct service *s, struct bytes name)
+void rename_service(struct draft *cmd, const struct service *s, struct bytes name)
 {
-    struct bytes previous = arena_bytes(&r->mem, s->row.name);
+    struct bytes previous = arena_bytes(&cmd->mem, s->row.name);
     struct service_row row = s->row;
     struct ulid id = s->id;
-    bool is_new = catalog_find(&r->control->context.catalog, name) != s;
+    bool is_new = catalog_find(&cmd->control->context.catalog, name) != s;
 
     row.name = name;
-    row.spec = service_applied(s);
-    draft_put_name(r, previous, &id, /* renamed= */ true);
-    draft_put_name(r, name, &id, /* renamed= */ true);
-    draft_put_service(r, &id, &row);
+    row.spec = service_applied_version(s);
+    draft_put_name(cmd, previous, &id, /* renamed= */ true);
+    draft_put_name(cmd, name, &id, /* renamed= */ true);
+    draft_put_service(cmd, &id, &row);
     if (is_new)
-        altered_add(&r->altered,
+        altered_add(&cmd->altered,
                     &(struct alteration){.of = id,
                                          .aspect = ASPECT_NAME,
                                          .from = {.text = previous},
                                          .to = {.text = name, .number = RENAME_NEW_NAME}});
-    buf_printf(&r->text, "%s" BYTES_FMT " is renamed to " BYTES_FMT, r->text.len ? ", " : "",
+    buf_printf(&cmd->text, "%s" BYTES_FMT " is renamed to " BYTES_FMT, cmd->text.len ? ", " : "",
                BYTES_ARG(previous), BYTES_ARG(name));
 }
 
@@ -197,45 +198,47 @@ static bool runs_once(const struct service_spec *spec)
            (spec->job.kind == JOB_KIND_NONE && spec->on_exit != ON_EXIT_RESTART);
 }
 
-static void migrate_service(struct draft *r, const struct service *s, struct buf *skipped)
+static void migrate_service(struct draft *cmd, const struct service *s, struct buf *skipped)
 {
-    const struct catalog *c = &r->control->context.catalog;
+    const struct catalog *c = &cmd->control->context.catalog;
     const struct service_spec *current = service_spec(c, s);
-    struct service_spec updated = rename_update_references(c, current, &r->mem);
-    struct service_spec spec = revise_inherit(r, s, &updated);
-    struct ulid spec_id = draft_derive(&r->id, DERIVED_SPEC, r->services_n);
+    struct service_spec updated = rename_update_references(c, current, &cmd->mem);
+    struct service_spec spec = revise_inherit(cmd, s, &updated);
+    struct ulid spec_id = draft_derive_id(&cmd->id, DERIVED_SPEC, cmd->services_n);
     struct wire_error err;
     struct realm realm;
 
-    if (revise_same(current, &spec) ||
-        realm_rows_standby_service(r->turn->state, s->row.name, &realm, &r->mem))
+    if (revise_specs_equal(current, &spec) ||
+        realm_is_standby_service(cmd->turn->state, s->row.name, &realm, &cmd->mem))
         return;
     if (runs_once(current) || wire_check(&service_spec_struct, &spec, &err) ||
-        r->services_n == COMMAND_ROW_SERVICES_MAX_ITEMS) {
+        cmd->services_n == COMMAND_ROW_SERVICES_MAX_ITEMS) {
         buf_printf(skipped, "%s" BYTES_FMT, skipped->len ? ", " : "", BYTES_ARG(s->row.name));
         return;
     }
-    draft_service(r, &s->id);
-    draft_report(r, "changed", s->row.name);
-    revise_service(r, s, &spec, &spec_id);
+    draft_add_service(cmd, &s->id);
+    draft_report(cmd, "changed", s->row.name);
+    revise_service(cmd, s, &spec, &spec_id);
 }
 
-void rename_migrate(struct draft *r)
+void rename_migrate(struct draft *cmd)
 {
-    const struct catalog *c = &r->control->context.catalog;
+    const struct catalog *c = &cmd->control->context.catalog;
     const struct service *s;
     struct buf skipped = {0};
 
     SERVICES_FOREACH(s, c)
     {
         if (c->renamed.count && service_exists(c, s))
-            migrate_service(r, s, &skipped);
+            migrate_service(cmd, s, &skipped);
     }
-    if (!r->services_n)
-        buf_str(&r->text, skipped.len ? "nothing was changed" : "no service uses a previous name");
+    if (!cmd->services_n)
+        buf_str(&cmd->text,
+                skipped.len ? "nothing was changed" : "no service uses a previous name");
     if (skipped.len)
-        buf_printf(&r->text, "; apply these yourself, since a new version would run them again: %s",
+        buf_printf(&cmd->text,
+                   "; apply these yourself, since a new version would run them again: %s",
                    buf_cstr(&skipped));
     buf_deinit(&skipped);
-    draft_accept(r);
+    draft_accept(cmd);
 }

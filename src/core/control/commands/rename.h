@@ -9,15 +9,15 @@
 #include "core/control/commands/draft.h"
 
 /* Returns false, with the reason in cmd->text, if the service cannot have this name. */
-bool rename_validate(struct draft *r, const struct service *s, struct bytes name);
-void rename_service(struct draft *r, const struct service *s, struct bytes name);
+bool rename_validate(struct draft *cmd, const struct service *s, struct bytes name);
+void rename_service(struct draft *cmd, const struct service *s, struct bytes name);
 
 /* Whether a name can be given to `taker`, or to a new service if that is NULL. Returns false, with the reason in
  * cmd->text, if it is another service's previous name and still in use. */
-bool rename_is_free(struct draft *r, struct bytes name, const struct service *taker);
+bool rename_is_name_free(struct draft *cmd, struct bytes name, const struct service *taker);
 
 /* Applies each specification that refers to a previous name again, with the current name. Sends the response. */
-void rename_migrate(struct draft *r);
+void rename_migrate(struct draft *cmd);
 
 /* In `to.number` of a rename's alteration: the service never had this name before. */
 #define RENAME_NEW_NAME 1u

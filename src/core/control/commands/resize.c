@@ -35,17 +35,18 @@ static void print_size(struct buf *out, const struct resources *size)
                size->cpu_millis % 1000 / 10, (size->memory_bytes + MIB - 1) / MIB);
 }
 
-bool resize_service(struct draft *r, const struct service *s, const struct change *request)
+bool resize_service(struct draft *cmd, const struct service *s, const struct change *request)
 {
-    const struct service_spec *current = service_spec(&r->control->context.catalog, s);
-    struct ulid spec_id = draft_derive(&r->id, DERIVED_SPEC, 0), applied = service_applied(s);
+    const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
+    struct ulid spec_id = draft_derive_id(&cmd->id, DERIVED_SPEC, 0),
+                applied = service_applied_version(s);
 
     if (!current || !ulid_equal(&applied, &s->row.spec)) {
-        buf_str(&r->text, "its last version did not become healthy: apply another one first");
+        buf_str(&cmd->text, "its last version did not become healthy: apply another one first");
         return false;
     }
     if (request->cpu_millis > CPU_MILLIS_MAX || request->memory_bytes > MEMORY_BYTES_MAX) {
-        buf_str(&r->text, "no host is that large: cpu_millis is in thousandths of a CPU");
+        buf_str(&cmd->text, "no host is that large: cpu_millis is in thousandths of a CPU");
         return false;
     }
     struct service_spec spec = *current;
@@ -54,16 +55,16 @@ bool resize_service(struct draft *r, const struct service *s, const struct chang
         request->cpu_millis ? request->cpu_millis : current->resources.cpu_millis;
     spec.resources.memory_bytes =
         request->memory_bytes ? request->memory_bytes : current->resources.memory_bytes;
-    buf_printf(&r->text, BYTES_FMT ": each instance reserves ", BYTES_ARG(s->row.name));
-    print_size(&r->text, &spec.resources);
-    if (revise_same(current, &spec)) {
-        buf_str(&r->text, ", as before");
+    buf_printf(&cmd->text, BYTES_FMT ": each instance reserves ", BYTES_ARG(s->row.name));
+    print_size(&cmd->text, &spec.resources);
+    if (revise_specs_equal(current, &spec)) {
+        buf_str(&cmd->text, ", as before");
         return true;
     }
-    buf_str(&r->text, " instead of ");
-    print_size(&r->text, &current->resources);
+    buf_str(&cmd->text, " instead of ");
+    print_size(&cmd->text, &current->resources);
     if (request->why.len)
-        buf_printf(&r->text, ", " BYTES_FMT, BYTES_ARG(request->why));
-    revise_service(r, s, &spec, &spec_id);
+        buf_printf(&cmd->text, ", " BYTES_FMT, BYTES_ARG(request->why));
+    revise_service(cmd, s, &spec, &spec_id);
     return true;
 }

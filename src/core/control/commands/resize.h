@@ -11,7 +11,7 @@
 
 /* A value of 0 in the request leaves that resource unchanged. Returns false, with the reason in cmd->text, if the
  * request is refused. */
-bool resize_service(struct draft *r, const struct service *s, const struct change *request);
+bool resize_service(struct draft *cmd, const struct service *s, const struct change *request);
 
 /* Returns `spec` with the autoscaled size of `current`, clamped to the new bounds. Strings and lists are shared with
  * `spec`. */

@@ -5,14 +5,14 @@
 #include "core/control/placement/place.h"
 
 /* Finds a placed slot by its number or, for a service on every host, by the host's name or id. */
-static const struct placement *find_placement(const struct draft *r, const struct service *s,
+static const struct placement *find_placement(const struct draft *cmd, const struct service *s,
                                               struct bytes name)
 {
-    const struct catalog *c = &r->control->context.catalog;
-    const struct member *m = service_every_host(s) ? members_find(c->members, name) : NULL;
+    const struct catalog *c = &cmd->control->context.catalog;
+    const struct member *m = service_is_per_host(s) ? members_find(c->members, name) : NULL;
     struct placement *p;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         struct buf text = {0};
 
@@ -27,33 +27,33 @@ static const struct placement *find_placement(const struct draft *r, const struc
 }
 
 /* Only a cache may restart empty. Its old directory is retained, so nothing is lost. */
-static bool may_restart_empty(struct draft *r, const struct service *s)
+static bool may_restart_empty(struct draft *cmd, const struct service *s)
 {
-    const struct service_spec *spec = service_spec(&r->control->context.catalog, s);
+    const struct service_spec *spec = service_spec(&cmd->control->context.catalog, s);
 
     if (spec && spec->data == DATA_KIND_CACHE && hold_tracks_data(spec))
         return true;
-    buf_str(&r->text,
+    buf_str(&cmd->text,
             "it has no cache directory (data: cache, and ${data}): restart it without --empty");
     return false;
 }
 
-bool restart_instance_in_slot(struct draft *r, const struct service *s,
+bool restart_instance_in_slot(struct draft *cmd, const struct service *s,
                               const struct change *request)
 {
-    const struct catalog *c = &r->control->context.catalog;
-    const struct placement *p = find_placement(r, s, request->slot);
+    const struct catalog *c = &cmd->control->context.catalog;
+    const struct placement *p = find_placement(cmd, s, request->slot);
     const struct instance *i = p ? catalog_placed_instance(c, p) : NULL;
-    int64_t started_ms = i ? instance_decode(i, &r->mem)->started_ms : 0;
+    int64_t started_ms = i ? instance_decode(i, &cmd->mem)->started_ms : 0;
 
     if (s->row.desired != DESIRED_RUNNING)
-        buf_str(&r->text, "it is stopped: start it");
+        buf_str(&cmd->text, "it is stopped: start it");
     else if (!p)
-        buf_str(&r->text, "there is no such slot, or it has no host yet");
+        buf_str(&cmd->text, "there is no such slot, or it has no host yet");
     else if (!started_ms || !node_is_alive(c, &p->row.node))
-        buf_printf(&r->text, "it has not started on " BYTES_FMT " yet, or that host is down",
+        buf_printf(&cmd->text, "it has not started on " BYTES_FMT " yet, or that host is down",
                    BYTES_ARG(node_display_name(c, &p->row.node)));
-    if (r->text.len || (request->empty && !may_restart_empty(r, s)))
+    if (cmd->text.len || (request->empty && !may_restart_empty(cmd, s)))
         return false;
     struct slot slot = p->slot; /* Copied, because writing the row invalidates `p`. */
     struct bytes reason =
@@ -63,16 +63,16 @@ bool restart_instance_in_slot(struct draft *r, const struct service *s,
                                 .instance = p->row.instance,
                                 .reasons = &reason,
                                 .reasons_n = 1,
-                                .cause = r->id,
+                                .cause = cmd->id,
                                 .again_ms = started_ms};
 
     if (request->empty) {
-        row.data = r->id;
+        row.data = cmd->id;
         row.data_from = hold_locate(c, p).lineage;
     }
 
-    buf_printf(&r->text, BYTES_FMT "/" BYTES_FMT " restarts on " BYTES_FMT "%s",
+    buf_printf(&cmd->text, BYTES_FMT "/" BYTES_FMT " restarts on " BYTES_FMT "%s",
                BYTES_ARG(s->row.name), BYTES_ARG(request->slot), BYTES_ARG(node_name(c, &row.node)),
                request->empty ? ", with an empty directory" : "");
-    return place_write(&r->control->context, r->turn, s, &slot, &row);
+    return place_write(&cmd->control->context, cmd->turn, s, &slot, &row);
 }

@@ -9,7 +9,7 @@
 struct service;
 
 /* Returns true if the caller should accept the command. Otherwise cmd->text has the reason. */
-bool restart_instance_in_slot(struct draft *r, const struct service *s,
+bool restart_instance_in_slot(struct draft *cmd, const struct service *s,
                               const struct change *request);
 
 #endif

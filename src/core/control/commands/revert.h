@@ -11,7 +11,7 @@
 #include "core/control/commands/draft.h"
 
 /* Undoes the command if possible, and sends the response. */
-void revert_command(struct draft *r, const struct ulid *command, bool force);
+void revert_command(struct draft *cmd, const struct ulid *command, bool force);
 
 /* Starts the response if there was nothing to revert. */
 #define REVERT_NOTHING "nothing to undo"

@@ -11,7 +11,7 @@
 #include "core/control/services/own_users.h"
 #include "core/control/services/progress.h"
 
-bool revise_same(const struct service_spec *a, const struct service_spec *b)
+bool revise_specs_equal(const struct service_spec *a, const struct service_spec *b)
 {
     struct buf one = {0}, two = {0};
 
@@ -24,35 +24,35 @@ bool revise_same(const struct service_spec *a, const struct service_spec *b)
     return same;
 }
 
-uint32_t revise_served(const struct draft *r, const struct service *s)
+uint32_t revise_health_baseline(const struct draft *cmd, const struct service *s)
 {
     struct progress p;
 
-    progress_compute(&r->control->context.catalog, s, &p);
+    progress_compute(&cmd->control->context.catalog, s, &p);
     return p.next && s->row.served > p.healthy + 1 ? s->row.served : p.healthy + 1;
 }
 
-void revise_service(struct draft *r, const struct service *s, const struct service_spec *spec,
+void revise_service(struct draft *cmd, const struct service *s, const struct service_spec *spec,
                     const struct ulid *spec_id)
 {
     struct service_row row = s->row;
     struct ulid id = s->id;
 
-    row.name = arena_bytes(&r->mem, s->row.name); /* Writing the row frees the catalog's copy. */
+    row.name = arena_bytes(&cmd->mem, s->row.name); /* Writing the row frees the catalog's copy. */
     row.spec = *spec_id;
-    row.served = revise_served(r, s);
-    draft_put_spec(r, &id, spec_id, spec);
-    draft_put_service(r, &id, &row);
+    row.served = revise_health_baseline(cmd, s);
+    draft_put_spec(cmd, &id, spec_id, spec);
+    draft_put_service(cmd, &id, &row);
 }
 
-struct service_spec revise_inherit(struct draft *r, const struct service *s,
+struct service_spec revise_inherit(struct draft *cmd, const struct service *s,
                                    const struct service_spec *spec)
 {
-    const struct service_spec *current = service_spec(&r->control->context.catalog, s);
+    const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
     struct service_spec ret = current ? resize_inherit(current, spec) : *spec;
     bool has_data = current && (current->folder.len || hold_tracks_data(current));
 
-    ret.name = arena_bytes(&r->mem, s->row.name);
+    ret.name = arena_bytes(&cmd->mem, s->row.name);
     if (current && !ret.container.architectures_n &&
         bytes_equal(current->container.image, ret.container.image) &&
         bytes_equal(current->container.digest, ret.container.digest)) {
@@ -60,41 +60,41 @@ struct service_spec revise_inherit(struct draft *r, const struct service *s,
                                       .architectures_n = current->container.architectures_n},
                               copy;
 
-        wire_copy(&r->mem, &container_spec_struct, &copy, &kept);
+        wire_copy(&cmd->mem, &container_spec_struct, &copy, &kept);
         ret.container.architectures = copy.architectures;
         ret.container.architectures_n = copy.architectures_n;
     }
     if (current)
         ret.own_user = own_users_inherit(current, spec);
     ret.folder = has_data && !bytes_equal(spec_data_dir(current), ret.name)
-                     ? arena_bytes(&r->mem, spec_data_dir(current))
+                     ? arena_bytes(&cmd->mem, spec_data_dir(current))
                      : (struct bytes){0};
     return ret;
 }
 
-bool revise_matches_current(struct draft *r, const struct service *s,
+bool revise_matches_current(struct draft *cmd, const struct service *s,
                             const struct service_spec *spec)
 {
     struct service_spec current =
-        revise_inherit(r, s, service_spec(&r->control->context.catalog, s));
-    struct service_spec other = revise_inherit(r, s, spec);
+        revise_inherit(cmd, s, service_spec(&cmd->control->context.catalog, s));
+    struct service_spec other = revise_inherit(cmd, s, spec);
 
-    return revise_same(&current, &other);
+    return revise_specs_equal(&current, &other);
 }
 
 /* Returns the newest earlier version that differs from the current one, in cmd->mem, and its id; NULL if there is
  * none. */
-static const struct service_spec *find_previous(struct draft *r, const struct service *s,
+static const struct service_spec *find_previous(struct draft *cmd, const struct service *s,
                                                 struct ulid *ret_id)
 {
-    const struct service_spec *current = service_spec(&r->control->context.catalog, s);
-    const struct state *state = r->turn->state;
+    const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
+    const struct state *state = cmd->turn->state;
     struct ulid at = s->row.spec, before;
 
-    while (current && version_before(state, &s->id, &at, &before)) {
-        const struct service_spec *spec = version_spec(state, &s->id, &before, &r->mem);
+    while (current && version_find_previous(state, &s->id, &at, &before)) {
+        const struct service_spec *spec = version_spec(state, &s->id, &before, &cmd->mem);
 
-        if (spec && !revise_matches_current(r, s, spec)) {
+        if (spec && !revise_matches_current(cmd, s, spec)) {
             *ret_id = before;
             return spec;
         }
@@ -105,61 +105,61 @@ static const struct service_spec *find_previous(struct draft *r, const struct se
 
 bool revise_only_confirms(const struct service *s, const struct ulid *version)
 {
-    struct ulid applied = service_applied(s);
+    struct ulid applied = service_applied_version(s);
 
     return ulid_is_zero(version) && !ulid_equal(&applied, &s->row.spec);
 }
 
-const struct service_spec *revise_previous(struct draft *r, const struct service *s,
-                                           const struct ulid *version)
+const struct service_spec *revise_find_previous(struct draft *cmd, const struct service *s,
+                                                const struct ulid *version)
 {
     struct ulid id;
 
-    return ulid_is_zero(version) ? find_previous(r, s, &id)
-                                 : version_spec(r->turn->state, &s->id, version, &r->mem);
+    return ulid_is_zero(version) ? find_previous(cmd, s, &id)
+                                 : version_spec(cmd->turn->state, &s->id, version, &cmd->mem);
 }
 
-bool revise_is_acyclic(struct draft *r, const struct service_spec *specs, const struct ulid *ids,
+bool revise_is_acyclic(struct draft *cmd, const struct service_spec *specs, const struct ulid *ids,
                        uint32_t count)
 {
     struct validate_error why = {0};
-    bool ok = validate_cycles(&r->control->context.catalog,
+    bool ok = validate_cycles(&cmd->control->context.catalog,
                               &(struct apply){.specs = specs, .specs_n = count}, ids, &why);
 
     if (!ok)
-        buf_printf(&r->text, "with the previous version of " BYTES_FMT " %s",
+        buf_printf(&cmd->text, "with the previous version of " BYTES_FMT " %s",
                    BYTES_ARG(why.service), buf_cstr(&why.text));
     buf_deinit(&why.text);
     return ok;
 }
 
 /* The user may not have seen the automatic rollback, so going back further could undo a good version. */
-static void confirm_rollback(struct draft *r, const struct service *s, const struct ulid *applied)
+static void confirm_rollback(struct draft *cmd, const struct service *s, const struct ulid *applied)
 {
     struct service_row row = s->row;
     struct ulid id = s->id, further;
 
-    row.name = arena_bytes(&r->mem, s->row.name);
-    buf_printf(&r->text, BYTES_FMT " was already rolled back automatically, because ",
+    row.name = arena_bytes(&cmd->mem, s->row.name);
+    buf_printf(&cmd->text, BYTES_FMT " was already rolled back automatically, because ",
                BYTES_ARG(row.name));
-    version_describe(&r->text, r->turn->state, &id, applied);
-    buf_str(&r->text, " failed. It keeps ");
-    version_describe(&r->text, r->turn->state, &id, &row.spec);
-    if (find_previous(r, s, &further)) {
-        buf_str(&r->text, ", and nothing restarts. Repeat the command to roll back to ");
-        version_describe(&r->text, r->turn->state, &id, &further);
+    version_describe(&cmd->text, cmd->turn->state, &id, applied);
+    buf_str(&cmd->text, " failed. It keeps ");
+    version_describe(&cmd->text, cmd->turn->state, &id, &row.spec);
+    if (find_previous(cmd, s, &further)) {
+        buf_str(&cmd->text, ", and nothing restarts. Repeat the command to roll back to ");
+        version_describe(&cmd->text, cmd->turn->state, &id, &further);
     } else {
-        buf_str(&r->text, ", and nothing restarts. There is no earlier version");
+        buf_str(&cmd->text, ", and nothing restarts. There is no earlier version");
     }
-    draft_put_service(r, &id, &row);
+    draft_put_service(cmd, &id, &row);
 }
 
 /* Another service may have taken a name or port since the previous version released it. */
-static bool renew_claims(struct draft *r, struct service_spec *spec)
+static bool renew_claims(struct draft *cmd, struct service_spec *spec)
 {
-    const struct catalog *c = &r->control->context.catalog;
+    const struct catalog *c = &cmd->control->context.catalog;
     struct spec_claims claiming = {
-        .catalog = c, .turn = r->turn, .who = r->in->permissions, .mem = &r->mem};
+        .catalog = c, .turn = cmd->turn, .who = cmd->in->permissions, .mem = &cmd->mem};
     struct apply request = {.specs = spec, .specs_n = 1};
     struct validate_error why = {0};
 
@@ -168,54 +168,56 @@ static bool renew_claims(struct draft *r, struct service_spec *spec)
         spec_claims_validate(c, &request, &why) && validate_network(c, &request, spec, &why.text);
 
     if (!ok)
-        buf_printf(&r->text, "with the previous version %s", buf_cstr(&why.text));
+        buf_printf(&cmd->text, "with the previous version %s", buf_cstr(&why.text));
     buf_deinit(&why.text);
     return ok;
 }
 
-bool revise_roll_back(struct draft *r, const struct service *s, const struct ulid *version,
+bool revise_roll_back(struct draft *cmd, const struct service *s, const struct ulid *version,
                       bool with_data)
 {
-    struct ulid applied = service_applied(s), spec_id = draft_derive(&r->id, DERIVED_SPEC, 0);
-    const struct service_spec *current = service_spec(&r->control->context.catalog, s);
+    struct ulid applied = service_applied_version(s),
+                spec_id = draft_derive_id(&cmd->id, DERIVED_SPEC, 0);
+    const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
     bool confirms = revise_only_confirms(s, version);
     struct ulid before = confirms ? s->row.spec : *version;
     bool named = !ulid_is_zero(&before);
 
     if (confirms && !with_data) {
-        confirm_rollback(r, s, &applied);
+        confirm_rollback(cmd, s, &applied);
         return true;
     }
     const struct service_spec *spec =
-        named ? revise_previous(r, s, &before) : find_previous(r, s, &before);
+        named ? revise_find_previous(cmd, s, &before) : find_previous(cmd, s, &before);
 
     if (!spec || !current) {
-        buf_str(&r->text, named ? "it has no such version: `kith rollout` lists those that are kept"
+        buf_str(&cmd->text, named
+                                ? "it has no such version: `kith rollout` lists those that are kept"
                                 : "it has no other version to roll back to");
         return false;
     }
-    struct service_spec sized = revise_inherit(r, s, spec);
+    struct service_spec next = revise_inherit(cmd, s, spec);
 
     if (current->network.confined) /* Only an apply can lift the confinement. */
-        sized.network.confined = sized.network.mode == NETWORK_MODE_HOST;
-    if (validate_becomes_job(s, &sized)) {
-        buf_str(&r->text, VALIDATE_BECOMES_JOB);
+        next.network.confined = next.network.mode == NETWORK_MODE_HOST;
+    if (validate_becomes_job(s, &next)) {
+        buf_str(&cmd->text, VALIDATE_BECOMES_JOB);
         return false;
     }
-    if (!revise_is_acyclic(r, &sized, &s->id, 1) || !renew_claims(r, &sized) ||
-        (with_data && !rollback_data_find(r, s, &before, &sized, &r->snapshot)))
+    if (!revise_is_acyclic(cmd, &next, &s->id, 1) || !renew_claims(cmd, &next) ||
+        (with_data && !rollback_data_find(cmd, s, &before, &next, &cmd->snapshot)))
         return false;
-    buf_printf(&r->text, BYTES_FMT ": back to ", BYTES_ARG(s->row.name));
-    version_describe(&r->text, r->turn->state, &s->id, &before);
+    buf_printf(&cmd->text, BYTES_FMT ": back to ", BYTES_ARG(s->row.name));
+    version_describe(&cmd->text, cmd->turn->state, &s->id, &before);
     if (with_data) {
-        buf_printf(&r->text, ", with the data of the snapshot %s", ulid_text(&r->snapshot).s);
-        r->altered.irreversible = "it has replaced data: use `kith rollback --with-data` again";
-        rollback_data_pin(r, &s->id, &spec_id);
+        buf_printf(&cmd->text, ", with the data of the snapshot %s", ulid_text(&cmd->snapshot).s);
+        cmd->altered.irreversible = "it has replaced data: use `kith rollback --with-data` again";
+        rollback_data_pin(cmd, &s->id, &spec_id);
     }
-    if (current->copies && current->copies->count && !(sized.copies && sized.copies->count))
-        buf_str(&r->text, "; warning: that version has no standby copies, so they are removed");
-    if (current->backup && !sized.backup)
-        buf_str(&r->text, "; warning: that version makes no backups");
-    revise_service(r, s, &sized, &spec_id);
+    if (current->copies && current->copies->count && !(next.copies && next.copies->count))
+        buf_str(&cmd->text, "; warning: that version has no standby copies, so they are removed");
+    if (current->backup && !next.backup)
+        buf_str(&cmd->text, "; warning: that version makes no backups");
+    revise_service(cmd, s, &next, &spec_id);
     return true;
 }

@@ -6,35 +6,35 @@
  */
 #include "core/control/commands/draft.h"
 
-bool revise_same(const struct service_spec *a, const struct service_spec *b);
+bool revise_specs_equal(const struct service_spec *a, const struct service_spec *b);
 /* Returns `spec` with the properties that a service keeps across versions: its current name, its data directory, its
  * user id, and its autoscaled size (resize.h). Lists are shared with `spec`. */
-struct service_spec revise_inherit(struct draft *r, const struct service *s,
+struct service_spec revise_inherit(struct draft *cmd, const struct service *s,
                                    const struct service_spec *spec);
 /* Whether `spec` equals the service's current specification, apart from those properties. The current specification
  * must be present. */
-bool revise_matches_current(struct draft *r, const struct service *s,
+bool revise_matches_current(struct draft *cmd, const struct service *s,
                             const struct service_spec *spec);
 /* Returns the value for service_row.served: 1 + the number of healthy slots, now or before a rollout in progress,
  * whichever is higher. */
-uint32_t revise_served(const struct draft *r, const struct service *s);
+uint32_t revise_health_baseline(const struct draft *cmd, const struct service *s);
 /* Writes `spec` as the new version `spec_id`, and makes it the service's applied version. */
-void revise_service(struct draft *r, const struct service *s, const struct service_spec *spec,
+void revise_service(struct draft *cmd, const struct service *s, const struct service_spec *spec,
                     const struct ulid *spec_id);
 /* Applies `version` again or, if that is zero, the newest earlier version that differs from the running one and is
  * not marked bad. The count is unchanged. Returns false, with the reason in cmd->text, if that is not possible. For
  * `with_data` see rollback_data.h. After an automatic rollback, `with_data` applies the running version again. */
-bool revise_roll_back(struct draft *r, const struct service *s, const struct ulid *version,
+bool revise_roll_back(struct draft *cmd, const struct service *s, const struct ulid *version,
                       bool with_data);
 /* Whether revise_roll_back() would only confirm an automatic rollback, and apply nothing. */
 bool revise_only_confirms(const struct service *s, const struct ulid *version);
 /* Returns the version that revise_roll_back() would apply otherwise, in cmd->mem, or NULL. */
-const struct service_spec *revise_previous(struct draft *r, const struct service *s,
-                                           const struct ulid *version);
+const struct service_spec *revise_find_previous(struct draft *cmd, const struct service *s,
+                                                const struct ulid *version);
 
 /* Checks that giving the services `ids` these previous versions creates no dependency cycle. Otherwise returns
  * false, and describes the cycle in cmd->text. */
-bool revise_is_acyclic(struct draft *r, const struct service_spec *specs, const struct ulid *ids,
+bool revise_is_acyclic(struct draft *cmd, const struct service_spec *specs, const struct ulid *ids,
                        uint32_t count);
 
 #endif

@@ -12,25 +12,25 @@ static kith_time successor_us(const struct state *state, const struct service *s
                               const struct ulid *previous)
 {
     kith_time previous_us = version_applied_us(state, &s->id, previous);
-    struct ulid at = service_applied(s), before;
+    struct ulid at = service_applied_version(s), before;
 
-    while (version_before(state, &s->id, &at, &before) &&
+    while (version_find_previous(state, &s->id, &at, &before) &&
            version_applied_us(state, &s->id, &before) > previous_us)
         at = before;
     return version_applied_us(state, &s->id, &at);
 }
 
 /* Skips snapshots taken for earlier, failed updates: they lack the data that `previous` wrote afterwards. */
-static const struct volume_snapshot *find_snapshot(struct draft *r, const struct service *s,
+static const struct volume_snapshot *find_snapshot(struct draft *cmd, const struct service *s,
                                                    const struct volume *v,
                                                    const struct ulid *previous)
 {
-    const struct state *state = r->turn->state;
+    const struct state *state = cmd->turn->state;
     struct ulid first = version_oldest_equivalent(state, &s->id, previous, /* checks= */ false);
     kith_time since_us = successor_us(state, s, previous);
     const struct snapshot_location *all;
 
-    for (uint32_t k = snapshots_of_volume(&all, state, &v->id, &r->mem); k-- > 0;) {
+    for (uint32_t k = snapshots_of_volume(&all, state, &v->id, &cmd->mem); k-- > 0;) {
         const struct volume_snapshot *snapshot = all[k].snapshot;
 
         if (!ulid_equal(&snapshot->service, &s->id) ||
@@ -51,11 +51,11 @@ static bool has_snapshots(const struct service_spec *spec)
     return spec->copies && spec->copies->snapshots;
 }
 
-static const char *find_obstacle(struct draft *r, const struct service *s,
+static const char *find_obstacle(struct draft *cmd, const struct service *s,
                                  const struct ulid *previous, const struct service_spec *next,
                                  struct ulid *ret)
 {
-    const struct catalog *c = &r->control->context.catalog;
+    const struct catalog *c = &cmd->control->context.catalog;
     const struct service_spec *present = service_spec(c, s);
     const struct volume *v = snapshot_volume_of(c, present), *later = snapshot_volume_of(c, next);
 
@@ -67,32 +67,32 @@ static const char *find_obstacle(struct draft *r, const struct service *s,
         return "the previous version has no snapshots: use `kith volume restore`";
     if (!ulid_equal(previous, &s->row.spec) && spec_same_process(present, next))
         return "the previous version starts the same process, so no snapshot was taken between them";
-    const struct volume_snapshot *snapshot = find_snapshot(r, s, later, previous);
+    const struct volume_snapshot *snapshot = find_snapshot(cmd, s, later, previous);
 
     if (!snapshot)
         return "no snapshot is left from the end of the previous version: `kith volume snapshots` lists those that exist";
     *ret = snapshot->id;
-    return snapshot_obstacle(c, r->turn->state, later, ret, &r->mem);
+    return snapshot_find_obstacle(c, cmd->turn->state, later, ret, &cmd->mem);
 }
 
-bool rollback_data_find(struct draft *r, const struct service *s, const struct ulid *previous,
+bool rollback_data_find(struct draft *cmd, const struct service *s, const struct ulid *previous,
                         const struct service_spec *next, struct ulid *ret)
 {
-    const char *why = find_obstacle(r, s, previous, next, ret);
+    const char *why = find_obstacle(cmd, s, previous, next, ret);
 
     if (why)
-        buf_printf(&r->text, "its data cannot be rolled back, and nothing has changed: %s", why);
+        buf_printf(&cmd->text, "its data cannot be rolled back, and nothing has changed: %s", why);
     return !why;
 }
 
-void rollback_data_pin(struct draft *r, const struct ulid *service, const struct ulid *version)
+void rollback_data_pin(struct draft *cmd, const struct ulid *service, const struct ulid *version)
 {
     struct buf key = {0}, value = {0};
 
-    version_key(&key, service, version);
+    version_append_key(&key, service, version);
     version_row_encode(&value, &(struct version_row){.why = bytes_str("rolled back with its data"),
-                                                     .at_ms = r->turn->wall_us / KITH_MS});
-    (void)context_put(&r->control->context, r->turn, TABLE_ID_VERSION, buf_bytes(&key),
+                                                     .at_ms = cmd->turn->wall_us / KITH_MS});
+    (void)context_put(&cmd->control->context, cmd->turn, TABLE_ID_VERSION, buf_bytes(&key),
                       buf_bytes(&value), /* major= */ 0);
     buf_deinit(&key);
     buf_deinit(&value);

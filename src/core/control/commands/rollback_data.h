@@ -5,10 +5,10 @@
 
 /* Finds the snapshot that was taken when the version `previous` ended. `next` is that version as it would be applied
  * again. Returns false, with the reason in cmd->text, if no such snapshot can be restored now. */
-bool rollback_data_find(struct draft *r, const struct service *s, const struct ulid *previous,
+bool rollback_data_find(struct draft *cmd, const struct service *s, const struct ulid *previous,
                         const struct service_spec *next, struct ulid *ret);
 
 /* Declares the new version good. An automatic rollback would start the other version on the restored data. */
-void rollback_data_pin(struct draft *r, const struct ulid *service, const struct ulid *version);
+void rollback_data_pin(struct draft *cmd, const struct ulid *service, const struct ulid *version);
 
 #endif

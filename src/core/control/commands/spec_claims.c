@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-const struct service_spec *spec_claims_requested(const struct apply *request, struct bytes name)
+const struct service_spec *spec_claims_find_spec(const struct apply *request, struct bytes name)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
         if (bytes_equal(request->specs[k].name, name))
@@ -22,13 +22,13 @@ static struct bytes author_of(const struct spec_claims *claims)
 {
     struct buf text = {0};
 
-    if (authority_allows(claims->who, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_CLUSTER),
+    if (authority_allows(claims->who, ACCESS_RIGHT_RUN, authority_wildcard(OBJECT_KIND_CLUSTER),
                          /* why= */ NULL))
         return (struct bytes){0};
     for (uint32_t k = 0; k < claims->who->roles_n; k++)
         buf_printf(&text, "%s" BYTES_FMT, k ? "," : "", BYTES_ARG(claims->who->roles[k].name));
-    struct bytes author = wire_text_make(claims->mem, text.len ? buf_bytes(&text) : bytes_str("-"),
-                                         MESH_SPEC_AUTHOR_MAX);
+    struct bytes author = wire_text_sanitize(
+        claims->mem, text.len ? buf_bytes(&text) : bytes_str("-"), MESH_SPEC_AUTHOR_MAX);
 
     buf_deinit(&text);
     return author;
@@ -38,7 +38,7 @@ static struct bytes author_of(const struct spec_claims *claims)
 static struct ulid new_name_claim(const struct spec_claims *claims, struct bytes name)
 {
     const struct ingress_claim *at = NULL;
-    struct ulid claim = claims->now;
+    struct ulid claim = claims->new_claim;
 
     while ((at = ingress_claims_next_covered(claims->catalog, name, at)) != NULL) {
         if (ulid_compare(&at->name_claim, &claim) > 0)
@@ -50,7 +50,7 @@ static struct ulid new_name_claim(const struct spec_claims *claims, struct bytes
 static void claim_name(struct spec_claims *claims, const struct service *s,
                        struct ingress_route route, struct ingress_name *name)
 {
-    const struct ingress_claim *kept = ingress_claims_held(claims->catalog, s, route);
+    const struct ingress_claim *kept = ingress_claims_find_own(claims->catalog, s, route);
 
     name->author = author_of(claims);
     if (kept) {
@@ -62,10 +62,10 @@ static void claim_name(struct spec_claims *claims, const struct service *s,
     }
     const struct ingress_claim *owner = ingress_claims_owner(claims->catalog, route);
 
-    if (ulid_is_zero(&claims->now)) /* not the command's id, whose time the client chooses */
-        claims->now = turn_ulid(claims->turn);
+    if (ulid_is_zero(&claims->new_claim)) /* not the command's id, whose time the client chooses */
+        claims->new_claim = turn_ulid(claims->turn);
     name->name_claim = owner ? owner->name_claim : new_name_claim(claims, route.name);
-    name->path_claim = claims->now;
+    name->path_claim = claims->new_claim;
 }
 
 static void claim_ingress(struct spec_claims *claims, const struct service *s,
@@ -93,7 +93,7 @@ static void claim_ports(const struct spec_claims *claims, const struct service *
     struct port_claims had = port_claims_published(claims->catalog, s);
 
     for (uint32_t k = 0; k < network->publish_n; k++) {
-        const struct published_port *kept = port_claims_same(had, &network->publish[k]);
+        const struct published_port *kept = port_claims_find_exact(had, &network->publish[k]);
 
         ports[k] = network->publish[k];
         ports[k].claimed_ms = kept ? kept->claimed_ms : claims->turn->wall_us / KITH_MS;
@@ -108,7 +108,7 @@ static bool is_foreign(const struct spec_claims *claims, const struct apply *req
     const struct service *s = catalog_find(claims->catalog, name);
 
     return !validate_is_allowed(claims->who, ACCESS_RIGHT_RUN, s ? s->row.name : name) &&
-           !spec_claims_requested(request, name);
+           !spec_claims_find_spec(request, name);
 }
 
 static void mark_foreign(const struct spec_claims *claims, const struct apply *request,
@@ -138,7 +138,7 @@ const struct service_spec *spec_claims_apply(struct spec_claims *claims,
     struct service_spec *copy = arena_array(claims->mem, n, sizeof(*copy));
 
     for (uint32_t k = 0; k < n; k++) {
-        const struct service *s = catalog_named(claims->catalog, specs[k].name);
+        const struct service *s = catalog_find_current(claims->catalog, specs[k].name);
 
         copy[k] = specs[k];
         claim_ingress(claims, s, &copy[k]);
@@ -194,7 +194,8 @@ static struct bytes find_rival(const struct catalog *c, const struct apply *requ
 {
     const struct wanted_route *w = &all[k];
 
-    if (!w->route.name.len || ingress_claims_held(c, catalog_named(c, w->spec->name), w->route))
+    if (!w->route.name.len ||
+        ingress_claims_find_own(c, catalog_find_current(c, w->spec->name), w->route))
         return (struct bytes){0};
     if (k > 0 && ingress_route_equal(all[k - 1].route, w->route))
         return all[k - 1].spec->name;
@@ -205,7 +206,7 @@ static struct bytes find_rival(const struct catalog *c, const struct apply *requ
 
     /* An owner that is in the request gives the route up. Otherwise the checks for equal routes above would have
      * matched. */
-    if (!owner || spec_claims_requested(request, owner->service->row.name) ||
+    if (!owner || spec_claims_find_spec(request, owner->service->row.name) ||
         (ulid_equal(&owner->name_claim, &claim) && !ingress_route_equal(owner->route, w->route)))
         return (struct bytes){0};
     return owner->service->row.name;

@@ -14,7 +14,7 @@ struct spec_claims {
     const struct authority_subject *who; /* Already authorized by access/required_permissions.h. */
     struct arena *mem;
     /* The id for new claims, initially zero. The steps of a batch share it, so that they can share a new name. */
-    struct ulid now;
+    struct ulid new_claim;
 };
 
 /* Returns a copy in mem with the claim fields set. If `who` is NULL, returns `specs` unchanged: a batch got its
@@ -27,6 +27,6 @@ bool spec_claims_validate(const struct catalog *c, const struct apply *request,
                           struct validate_error *err);
 
 /* The specification with this name in the request; NULL: there is none. */
-const struct service_spec *spec_claims_requested(const struct apply *request, struct bytes name);
+const struct service_spec *spec_claims_find_spec(const struct apply *request, struct bytes name);
 
 #endif

@@ -101,7 +101,7 @@ static bool is_absent(const struct search *s, const struct ulid *id)
     return !service || (!service->known && !service->undecodable && !service->instances.count);
 }
 
-static void check_service_part(struct search *s, const struct row *row)
+static void check_orphaned_row(struct search *s, const struct row *row)
 {
     struct ulid id = id_at(row->key, 0);
 
@@ -112,7 +112,7 @@ static void check_service_part(struct search *s, const struct row *row)
 static bool is_in_use(const struct search *s, const struct service *service,
                       const struct ulid *version)
 {
-    struct ulid at = service->row.spec, applied = service_applied(service);
+    struct ulid at = service->row.spec, applied = service_applied_version(service);
     const struct instance *i;
 
     if (ulid_equal(version, &applied) || is_kept(s, version))
@@ -126,7 +126,7 @@ static bool is_in_use(const struct search *s, const struct service *service,
 
         if (ulid_equal(version, &at))
             return true;
-        if (!version_before(s->turn->state, &service->id, &later, &at))
+        if (!version_find_previous(s->turn->state, &service->id, &later, &at))
             break;
     }
     return false;
@@ -139,7 +139,7 @@ static void check_version(struct search *s, const struct row *row)
     const struct service *service = catalog_get(s->catalog, &id);
 
     if (!service || !service->known)
-        check_service_part(s, row);
+        check_orphaned_row(s, row);
     else if (service_has_spec(service) && is_older(s, row, STALE_AFTER) &&
              !is_in_use(s, service, &version))
         report_stale(s, row, service->row.name, "old versions that nothing refers to", NULL);
@@ -159,7 +159,7 @@ static void check_service(struct search *s, const struct row *row)
             "another service took its new name during a network partition: to keep it, `kith undo` its rename";
     else if (service_is_alias(s->catalog, service))
         why = "it was created twice, and the other one is in effect";
-    else if (service->row.desired == DESIRED_REMOVED && is_older(s, row, STALE_REMOVAL))
+    else if (service->row.desired == DESIRED_REMOVED && is_older(s, row, STALE_REMOVAL_TIMEOUT))
         why = "its removal is stuck";
     else if (!service_has_spec(service) && is_older(s, row, STALE_AFTER))
         why = "its specification is missing";
@@ -175,7 +175,7 @@ static bool is_used_by_instance(struct search *s, struct bytes name)
 
     INSTANCES_FOREACH (i, &s->catalog->instances) {
         if (!ulid_equal(instance_spec(i), &i->service->row.spec) &&
-            references_have(
+            references_use_name(
                 version_spec(s->turn->state, &i->service->id, instance_spec(i), &s->mem), name))
             return true;
     }
@@ -193,7 +193,7 @@ static void check_name(struct search *s, const struct row *row)
     if (is_absent(s, &id))
         report_stale(s, row, row->key, "its service does not exist", NULL);
     else if (service && !bytes_equal(service->row.name, row->key) && !is_kept(s, &id) &&
-             !references_holder(s->catalog, row->key, &key) && !is_used_by_instance(s, row->key))
+             !references_find_user(s->catalog, row->key, &key) && !is_used_by_instance(s, row->key))
         report_stale(s, row, row->key, "a previous name that nothing refers to", NULL);
 }
 
@@ -255,10 +255,10 @@ void stale_walk(const struct context *c, const struct turn *t, stale_fn *found, 
     /* Specifications first: a bad version would count as good if its verdict were deleted before it. */
     walk_table(&s, TABLE_ID_SPEC, check_version);
     walk_table(&s, TABLE_ID_VERSION, check_version);
-    walk_table(&s, TABLE_ID_COUNT, check_service_part);
-    walk_table(&s, TABLE_ID_PLACEMENT, check_service_part);
-    walk_table(&s, TABLE_ID_TRIAL, check_service_part);
-    walk_table(&s, TABLE_ID_SERVICE_ADDRESS, check_service_part);
+    walk_table(&s, TABLE_ID_COUNT, check_orphaned_row);
+    walk_table(&s, TABLE_ID_PLACEMENT, check_orphaned_row);
+    walk_table(&s, TABLE_ID_TRIAL, check_orphaned_row);
+    walk_table(&s, TABLE_ID_SERVICE_ADDRESS, check_orphaned_row);
     mem_free(s.kept);
     arena_deinit(&s.mem);
 }
@@ -271,7 +271,7 @@ struct collection {
         struct bytes key;
         uint64_t major;
     } rows[STALE_COLLECT_MAX];
-    uint32_t count, left;
+    uint32_t count, remaining;
     struct arena *mem;
 };
 
@@ -282,7 +282,7 @@ static void add_collectable(void *arg, const struct stale *item)
     if (item->remedy)
         return;
     if (all->count == STALE_COLLECT_MAX) {
-        all->left++;
+        all->remaining++;
         return;
     }
     all->rows[all->count].table = item->row->table;
@@ -290,28 +290,29 @@ static void add_collectable(void *arg, const struct stale *item)
     all->rows[all->count++].major = item->row->version.major + 1;
 }
 
-void stale_collect(struct draft *r)
+void stale_collect(struct draft *cmd)
 {
-    struct context *c = &r->control->context;
-    struct collection *all = arena_alloc(&r->mem, sizeof(*all));
+    struct context *c = &cmd->control->context;
+    struct collection *all = arena_alloc(&cmd->mem, sizeof(*all));
 
     /* The other side of a partition may refer to rows that are unreferenced here. */
     if (!quorum_has_majority(quorum_of(&c->catalog))) {
-        turn_fail(r->turn, r->in, FAIL_CODE_NO_MAJORITY, "%s",
-                  quorum_describe(&r->mem, &c->catalog,
+        turn_fail(cmd->turn, cmd->in, FAIL_CODE_NO_MAJORITY, "%s",
+                  quorum_describe(&cmd->mem, &c->catalog,
                                   "collecting needs a majority of the voters: ", ""));
         return;
     }
-    all->mem = &r->mem;
-    stale_walk(c, r->turn, add_collectable, all);
+    all->mem = &cmd->mem;
+    stale_walk(c, cmd->turn, add_collectable, all);
     for (uint32_t k = 0; k < all->count; k++)
-        (void)context_delete(c, r->turn, all->rows[k].table, all->rows[k].key, all->rows[k].major);
+        (void)context_delete(c, cmd->turn, all->rows[k].table, all->rows[k].key,
+                             all->rows[k].major);
     if (all->count)
-        buf_printf(&r->text, "collected %u row%s", all->count, all->count == 1 ? "" : "s");
+        buf_printf(&cmd->text, "collected %u row%s", all->count, all->count == 1 ? "" : "s");
     else
-        buf_str(&r->text, "there is nothing to collect");
-    if (all->left)
-        buf_printf(&r->text, "; %u more remain for the next run", all->left);
-    r->altered.irreversible = all->count ? "it deleted rows" : NULL;
-    draft_accept(r);
+        buf_str(&cmd->text, "there is nothing to collect");
+    if (all->remaining)
+        buf_printf(&cmd->text, "; %u more remain for the next run", all->remaining);
+    cmd->altered.irreversible = all->count ? "it deleted rows" : NULL;
+    draft_accept(cmd);
 }

@@ -16,9 +16,9 @@
 
 #define STALE_VERSIONS 5u
 /* Until then, the other rows of a service may still be in transit. */
-#define STALE_AFTER       (1 * KITH_HOUR)
-#define STALE_REMOVAL     (10 * KITH_MIN)
-#define STALE_COLLECT_MAX 4096u /* Rows deleted by one command. */
+#define STALE_AFTER           (1 * KITH_HOUR)
+#define STALE_REMOVAL_TIMEOUT (10 * KITH_MIN)
+#define STALE_COLLECT_MAX     4096u /* Rows deleted by one command. */
 
 struct stale { /* Valid only during the callback. */
     const struct row *row;
@@ -33,6 +33,6 @@ typedef void stale_fn(void *arg, const struct stale *item);
 void stale_walk(const struct context *c, const struct turn *t, stale_fn *found, void *arg);
 
 /* Deletes the collectable rows, and sends the response. Requires a majority. */
-void stale_collect(struct draft *r);
+void stale_collect(struct draft *cmd);
 
 #endif

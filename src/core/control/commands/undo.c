@@ -39,7 +39,7 @@ static struct bytes writer_name(const struct context *c, const struct row *row, 
 
 /* ---- describing values ---- */
 
-static struct bytes count_text(const struct row *row, struct arena *mem)
+static struct bytes describe_count(const struct row *row, struct arena *mem)
 {
     struct count_row v;
     struct wire_error err;
@@ -49,8 +49,8 @@ static struct bytes count_text(const struct row *row, struct arena *mem)
     return bytes_str(v.every_host ? "one on every host" : arena_printf(mem, "count %u", v.count));
 }
 
-static struct bytes service_text(const struct state *state, const struct row *row,
-                                 struct arena *mem)
+static struct bytes describe_service(const struct state *state, const struct row *row,
+                                     struct arena *mem)
 {
     struct service_row v;
     struct wire_error err;
@@ -69,7 +69,7 @@ static struct bytes service_text(const struct state *state, const struct row *ro
     return ret;
 }
 
-static struct bytes name_text(const struct row *row, struct arena *mem)
+static struct bytes describe_name(const struct row *row, struct arena *mem)
 {
     struct name_row v;
     struct wire_error err;
@@ -79,17 +79,17 @@ static struct bytes name_text(const struct row *row, struct arena *mem)
     return bytes_str(arena_printf(mem, "service %s", ulid_text(&v.service).s));
 }
 
-static struct bytes key_text(const struct row *row, struct arena *mem)
+static struct bytes describe_key(const struct row *row, struct arena *mem)
 {
     struct key_row v;
     struct wire_error err;
 
     return key_row_decode(&v, row->value, mem, &err)
                ? (struct bytes){0}
-               : wire_text_make(mem, v.value, CONFLICT_INFO_LOST_MAX);
+               : wire_text_sanitize(mem, v.value, CONFLICT_INFO_LOST_MAX);
 }
 
-static struct bytes secret_text(const struct row *row, struct arena *mem)
+static struct bytes describe_secret(const struct row *row, struct arena *mem)
 {
     struct secret_row v;
     struct wire_error err;
@@ -99,7 +99,7 @@ static struct bytes secret_text(const struct row *row, struct arena *mem)
     return bytes_str(arena_printf(mem, "a value set by " BYTES_FMT, BYTES_ARG(v.set_by)));
 }
 
-static struct bytes flag_text(const struct row *row, struct arena *mem)
+static struct bytes describe_flag(const struct row *row, struct arena *mem)
 {
     struct flag_row v;
     struct wire_error err;
@@ -110,7 +110,7 @@ static struct bytes flag_text(const struct row *row, struct arena *mem)
         mem, BYTES_FMT " with %u rule%s%s", BYTES_ARG(v.spec.value.text), (unsigned)v.spec.rules_n,
         v.spec.rules_n == 1 ? "" : "s", v.spec.trial.values_n ? " and a canary" : "");
 
-    return wire_text_make(mem, bytes_str(text), CONFLICT_INFO_LOST_MAX);
+    return wire_text_sanitize(mem, bytes_str(text), CONFLICT_INFO_LOST_MAX);
 }
 
 static struct bytes describe_value(const struct state *state, const struct row *row,
@@ -122,17 +122,17 @@ static struct bytes describe_value(const struct state *state, const struct row *
         return bytes_str("deleted");
     switch (row->table) {
     case TABLE_ID_COUNT:
-        return count_text(row, mem);
+        return describe_count(row, mem);
     case TABLE_ID_SERVICE:
-        return service_text(state, row, mem);
+        return describe_service(state, row, mem);
     case TABLE_ID_NAME:
-        return name_text(row, mem);
+        return describe_name(row, mem);
     case TABLE_ID_KEY:
-        return key_text(row, mem);
+        return describe_key(row, mem);
     case TABLE_ID_SECRET:
-        return secret_text(row, mem);
+        return describe_secret(row, mem);
     case TABLE_ID_FLAG:
-        return flag_text(row, mem);
+        return describe_flag(row, mem);
     default:
         return bytes_str(arena_printf(mem, "%zu bytes, hash %016llx", row->value.len,
                                       (unsigned long long)row->hash));
@@ -162,9 +162,9 @@ static struct bytes subject_name(const struct context *c, const struct row *row,
         return s->row.name;
     if (row->table == TABLE_ID_NAME || row->table == TABLE_ID_CLUSTER ||
         row->table == TABLE_ID_KEY || row->table == TABLE_ID_SECRET)
-        return wire_text_make(mem, row->key, CONFLICT_INFO_ABOUT_MAX);
+        return wire_text_sanitize(mem, row->key, CONFLICT_INFO_ABOUT_MAX);
     if (row->table == TABLE_ID_FLAG)
-        return wire_text_make(mem, flag_rows_name(row->key), CONFLICT_INFO_ABOUT_MAX);
+        return wire_text_sanitize(mem, flag_rows_name(row->key), CONFLICT_INFO_ABOUT_MAX);
     memcpy(id.b, row->key.data, row->key.len < sizeof(id.b) ? row->key.len : sizeof(id.b));
     return bytes_str(arena_printf(mem, "%s", ulid_text(&id).s));
 }
@@ -224,14 +224,14 @@ static void describe_conflict(const struct context *c, const struct turn *t,
 
 void undo_answer(struct context *c, struct turn *t, const struct incoming *in)
 {
-    const struct conflict *kept;
-    size_t n = state_conflicts(t->state, &kept);
+    const struct conflict *conflicts;
+    size_t n = state_conflicts(t->state, &conflicts);
     struct arena mem = {0};
     struct buf out = {0};
     struct conflict_info *list = arena_array(&mem, n, sizeof(*list));
 
     for (size_t i = 0; i < n; i++)
-        describe_conflict(c, t, &kept[i], &list[i], &mem);
+        describe_conflict(c, t, &conflicts[i], &list[i], &mem);
     conflict_list_encode(&out,
                          &(struct conflict_list){.conflicts = list, .conflicts_n = (uint32_t)n});
     reply_send(t, in, WIRE_CONFLICT_LIST, &out);
@@ -243,66 +243,66 @@ void undo_answer(struct context *c, struct turn *t, const struct incoming *in)
 
 static const struct row *find_conflict(const struct state *state, uint64_t conflict)
 {
-    const struct conflict *kept;
-    size_t n = state_conflicts(state, &kept);
+    const struct conflict *conflicts;
+    size_t n = state_conflicts(state, &conflicts);
 
     for (size_t i = 0; i < n; i++) {
-        if (kept[i].row->hash == conflict)
-            return kept[i].row;
+        if (conflicts[i].row->hash == conflict)
+            return conflicts[i].row;
     }
     return NULL;
 }
 
-static void restore_count(struct draft *r, const struct service *s, const struct row *lost)
+static void restore_count(struct draft *cmd, const struct service *s, const struct row *lost)
 {
     struct count_row row;
     struct wire_error err;
     struct ulid id = s->id;
 
-    if (count_row_decode(&row, lost->value, &r->mem, &err) == 0)
-        draft_put_count(r, &id, row.count, row.every_host);
+    if (count_row_decode(&row, lost->value, &cmd->mem, &err) == 0)
+        draft_put_count(cmd, &id, row.count, row.every_host);
 }
 
-static void restore_service(struct draft *r, const struct service *s, const struct row *lost)
+static void restore_service(struct draft *cmd, const struct service *s, const struct row *lost)
 {
     struct service_row row;
     struct wire_error err;
     struct ulid id = s->id;
 
-    if (service_row_decode(&row, lost->value, &r->mem, &err) == 0)
-        draft_put_service(r, &id, &row);
+    if (service_row_decode(&row, lost->value, &cmd->mem, &err) == 0)
+        draft_put_service(cmd, &id, &row);
 }
 
-void undo_conflict(struct draft *r, uint64_t conflict)
+void undo_conflict(struct draft *cmd, uint64_t conflict)
 {
-    struct control *c = r->control;
-    const struct row *lost = find_conflict(r->turn->state, conflict);
+    struct control *c = cmd->control;
+    const struct row *lost = find_conflict(cmd->turn->state, conflict);
 
     if (!lost) {
-        turn_fail(r->turn, r->in, FAIL_CODE_NOT_FOUND,
+        turn_fail(cmd->turn, cmd->in, FAIL_CODE_NOT_FOUND,
                   "this host has no conflict " BYTES_FMT ": `kith conflicts` lists them",
-                  BYTES_ARG(undo_format_id(&r->mem, conflict)));
+                  BYTES_ARG(undo_format_id(&cmd->mem, conflict)));
         return;
     }
     const struct service *s = service_of(&c->context, lost);
-    struct bytes name = arena_bytes(&r->mem, subject_name(&c->context, lost, &r->mem));
+    struct bytes name = arena_bytes(&cmd->mem, subject_name(&c->context, lost, &cmd->mem));
 
     if (!can_undo(&c->context, lost)) {
-        buf_printf(&r->text, "an overwritten %s cannot be restored: only counts and services can",
+        buf_printf(&cmd->text, "an overwritten %s cannot be restored: only counts and services can",
                    table_id_name(lost->table));
-        draft_reject(r, name);
+        draft_reject(cmd, name);
         return;
     }
-    draft_service(r, &s->id);
-    if (draft_is_remote(r, name)) {
-        draft_reject(r, name);
+    draft_add_service(cmd, &s->id);
+    if (draft_is_standby_service(cmd, name)) {
+        draft_reject(cmd, name);
         return;
     }
-    buf_printf(&r->text, "restored " BYTES_FMT ": " BYTES_FMT, BYTES_ARG(name),
-               BYTES_ARG(describe_value(r->turn->state, lost, &r->mem)));
+    buf_printf(&cmd->text, "restored " BYTES_FMT ": " BYTES_FMT, BYTES_ARG(name),
+               BYTES_ARG(describe_value(cmd->turn->state, lost, &cmd->mem)));
     if (lost->table == TABLE_ID_COUNT)
-        restore_count(r, s, lost);
+        restore_count(cmd, s, lost);
     else
-        restore_service(r, s, lost);
-    draft_accept(r);
+        restore_service(cmd, s, lost);
+    draft_accept(cmd);
 }

@@ -14,7 +14,7 @@ struct context;
 /* Handles a get_conflicts request. */
 void undo_answer(struct context *c, struct turn *t, const struct incoming *in);
 /* Restores the losing value of a conflict if possible, and sends the response. */
-void undo_conflict(struct draft *r, uint64_t conflict);
+void undo_conflict(struct draft *cmd, uint64_t conflict);
 /* Formats a conflict's id for users, in mem. */
 struct bytes undo_format_id(struct arena *mem, uint64_t conflict);
 

@@ -72,11 +72,11 @@ static bool is_known_variable(const struct service_spec *spec, const struct vari
     if (bytes_equal_str(v->name, "port"))
         return has_port(spec, v->arg);
     if (bytes_equal_str(v->name, "slot"))
-        return variable_slot(v->arg, &number, &port) && has_port(spec, port);
+        return variable_parse_slot(v->arg, &number, &port) && has_port(spec, port);
     if (bytes_equal_str(v->name, "mesh") && v->arg.len && memchr(v->arg.data, '@', v->arg.len))
         return true; /* A service of another cluster. */
     if (bytes_equal_str(v->name, "messages"))
-        return bus_value_known(spec, v->arg);
+        return bus_value_is_allowed(spec, v->arg);
     return (bytes_equal_str(v->name, "endpoint") || bytes_equal_str(v->name, "mesh")) &&
            (has_name(spec->needs, spec->needs_n, v->arg) ||
             has_name(spec->wants, spec->wants_n, v->arg));
@@ -125,7 +125,7 @@ static bool validate_files(const struct service_spec *spec, struct validate_erro
         bool absolute = f->path.len && f->path.data[0] == '/';
 
         if (absolute != in_container || f->mode > 0777 || f->signal > SIGNAL_MAX ||
-            !relpath_ok(bytes_of(f->path.data + absolute, f->path.len - absolute)))
+            !relpath_is_valid(bytes_of(f->path.data + absolute, f->path.len - absolute)))
             return set_error(err, spec->name,
                              "its file " BYTES_FMT " has an invalid path, mode or signal",
                              BYTES_ARG(f->path));
@@ -216,7 +216,7 @@ static bool validate_scale(const struct service_spec *spec, struct validate_erro
 
 static bool validate_spec(const struct service_spec *spec, struct validate_error *err)
 {
-    if (!label_ok(spec->name))
+    if (!label_is_valid(spec->name))
         return set_error(err, spec->name, VALIDATE_NAME_RULE);
     if (!spec->container.image.len && (!spec->argv_n || !spec->argv[0].len))
         return set_error(err, spec->name, "it has nothing to run");
@@ -238,7 +238,7 @@ static bool validate_spec(const struct service_spec *spec, struct validate_error
         return set_error(err, spec->name, "it needs itself");
     if (spec->stop.signal > SIGNAL_MAX)
         return set_error(err, spec->name, "there is no signal %u", spec->stop.signal);
-    if (!container_rules_settings(spec, &err->text) || !config_rules_check(spec, &err->text)) {
+    if (!container_rules_check(spec, &err->text) || !config_rules_check(spec, &err->text)) {
         err->service = spec->name;
         return false;
     }
@@ -271,8 +271,8 @@ static bool in_request(const struct apply *request, const struct ulid *ids, cons
 }
 
 /* Copies the dependency graph, without the edges that the request redefines. */
-static struct graph *graph_without(const struct catalog *c, const struct apply *request,
-                                   const struct ulid *ids)
+static struct graph *copy_other_edges(const struct catalog *c, const struct apply *request,
+                                      const struct ulid *ids)
 {
     struct graph *g = graph_new();
     struct arena mem = {0};
@@ -317,8 +317,8 @@ static bool report_cycle(const struct catalog *c, const struct apply *request,
 }
 
 /* Adds edges to the request's new services from existing services that already need their names. */
-static void add_waiting(struct graph *g, const struct catalog *c, const struct apply *request,
-                        const struct ulid *ids)
+static void add_waiting_edges(struct graph *g, const struct catalog *c, const struct apply *request,
+                              const struct ulid *ids)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
         struct bytes name = request->specs[k].name;
@@ -338,10 +338,10 @@ bool validate_cycles(const struct catalog *c, const struct apply *request, const
 {
     if (!validate_affinity(c, request, err))
         return false;
-    struct graph *g = graph_without(c, request, ids);
+    struct graph *g = copy_other_edges(c, request, ids);
     bool ok = true;
 
-    add_waiting(g, c, request, ids);
+    add_waiting_edges(g, c, request, ids);
     for (uint32_t k = 0; ok && k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
 
@@ -366,7 +366,7 @@ struct level_check {
     struct buf *what;
 };
 
-static bool is_understood(void *arg, const struct spec_value *value)
+static bool is_field_supported(void *arg, const struct spec_value *value)
 {
     const struct level_check *check = arg;
 
@@ -386,10 +386,10 @@ bool validate_is_unsupported(const struct service_spec *spec, uint32_t feature, 
         uint32_t feature;
         const char *what;
     } values[] = {
-        {spec_uses(spec, "$"), FEATURE_DOLLAR, "do not support ${$}"},
-        {spec_uses(spec, "messages"), FEATURE_BUS, "do not support messages"},
-        {spec_uses(spec, "token"), FEATURE_ROLES, "do not support ${token}"},
-        {spec_uses(spec, "mesh"), FEATURE_MESH, "do not support mesh"},
+        {spec_uses_variable(spec, "$"), FEATURE_DOLLAR, "do not support ${$}"},
+        {spec_uses_variable(spec, "messages"), FEATURE_BUS, "do not support messages"},
+        {spec_uses_variable(spec, "token"), FEATURE_ROLES, "do not support ${token}"},
+        {spec_uses_variable(spec, "mesh"), FEATURE_MESH, "do not support mesh"},
         {config_rules_is_new_route(&spec->mesh), FEATURE_INGRESS,
          "do not route this ingress path or wildcard"},
         {spec->strategy > STRATEGY_PACK, FEATURE_STRATEGY,
@@ -404,14 +404,14 @@ bool validate_is_unsupported(const struct service_spec *spec, uint32_t feature, 
             return true;
         }
     }
-    return !spec_walk(spec, is_understood, &(struct level_check){feature ? feature : 1, what});
+    return !spec_walk(spec, is_field_supported, &(struct level_check){feature ? feature : 1, what});
 }
 
 static bool validate_feature_level(const struct catalog *c, const struct service_spec *spec,
                                    struct validate_error *err)
 {
     struct buf what = {0};
-    bool unknown = validate_is_unsupported(spec, members_feature(c->members), &what);
+    bool unknown = validate_is_unsupported(spec, members_feature_level(c->members), &what);
 
     if (unknown)
         set_error(err, spec->name, "hosts with an earlier version of Kith %s: upgrade them first",
@@ -422,7 +422,7 @@ static bool validate_feature_level(const struct catalog *c, const struct service
 
 bool validate_becomes_job(const struct service *s, const struct service_spec *spec)
 {
-    return s && !s->job && spec->job.kind != JOB_KIND_NONE && service_placements(s);
+    return s && !s->job && spec->job.kind != JOB_KIND_NONE && service_first_placement(s);
 }
 
 static int compare_names(const void *a, const void *b)
@@ -455,7 +455,7 @@ bool validate_apply(const struct catalog *c, const struct apply *request, const 
         return false;
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
-        const struct service *s = catalog_named(c, spec->name);
+        const struct service *s = catalog_find_current(c, spec->name);
 
         if (s && s->row.desired == DESIRED_REMOVED)
             return set_error(err, spec->name, "it is being removed: apply again when it is gone");
@@ -475,7 +475,7 @@ bool validate_apply(const struct catalog *c, const struct apply *request, const 
 bool validate_closes_cycle(const struct catalog *c, const struct service *s, struct bytes name)
 {
     struct arena mem = {0};
-    struct graph_ids needed = graph_requirements(c->graph, &s->id, &mem);
+    struct graph_ids needed = graph_all_dependencies(c->graph, &s->id, &mem);
     bool closes = false;
 
     for (const struct mention *m = mentions_first(c, name); m; m = mentions_next(m)) {
@@ -486,10 +486,10 @@ bool validate_closes_cycle(const struct catalog *c, const struct service *s, str
     return closes;
 }
 
-struct graph_ids validate_dependents(const struct catalog *c, const struct service *s, bool remove,
-                                     struct arena *mem)
+struct graph_ids validate_list_dependents(const struct catalog *c, const struct service *s,
+                                          bool remove, struct arena *mem)
 {
-    struct graph_ids all = graph_impact(c->graph, &s->id, mem);
+    struct graph_ids all = graph_all_dependants(c->graph, &s->id, mem);
     struct ulid *kept = arena_array(mem, all.count, sizeof(*kept));
     size_t count = 0;
 
@@ -497,7 +497,7 @@ struct graph_ids validate_dependents(const struct catalog *c, const struct servi
         const struct service *dependent = catalog_get(c, &all.ids[k]);
 
         if (dependent && dependent->known &&
-            (remove ? dependent->row.desired != DESIRED_REMOVED : service_active(c, dependent)))
+            (remove ? dependent->row.desired != DESIRED_REMOVED : service_is_active(c, dependent)))
             kept[count++] = all.ids[k];
     }
     return (struct graph_ids){.ids = kept, .count = count};
@@ -506,7 +506,7 @@ struct graph_ids validate_dependents(const struct catalog *c, const struct servi
 bool validate_is_allowed(const struct authority_subject *who, enum access_right permission,
                          struct bytes service)
 {
-    return !who || authority_allows(who, permission, authority_one(OBJECT_KIND_SERVICE, service),
+    return !who || authority_allows(who, permission, authority_object(OBJECT_KIND_SERVICE, service),
                                     /* why= */ NULL);
 }
 

@@ -39,14 +39,14 @@ bool validate_is_unsupported(const struct service_spec *spec, uint32_t feature, 
 bool validate_closes_cycle(const struct catalog *c, const struct service *s, struct bytes name);
 /* Returns the direct and indirect dependents of a service, in mem, each before the services that it needs. Lists
  * only active ones or, with `remove`, all that are not being removed. */
-struct graph_ids validate_dependents(const struct catalog *c, const struct service *s, bool remove,
-                                     struct arena *mem);
+struct graph_ids validate_list_dependents(const struct catalog *c, const struct service *s,
+                                          bool remove, struct arena *mem);
 /* Whether the caller has this permission on a service. A NULL `who` is Kith itself or a batch, and has all
  * permissions. */
 bool validate_is_allowed(const struct authority_subject *who, enum access_right permission,
                          struct bytes service);
-/* Whether `dependent`, one of validate_dependents() of `s`, keeps the caller from stopping or removing `s`. Another
- * team's service does not. */
+/* Whether `dependent`, one of validate_list_dependents() of `s`, keeps the caller from stopping or removing `s`.
+ * Another team's service does not. */
 bool validate_dependent_blocks(const struct catalog *c, const struct authority_subject *who,
                                const struct service *dependent, const struct service *s);
 

@@ -21,7 +21,7 @@ static bool may_share_host(const struct catalog *c, const struct service_spec *a
 {
     struct bytes tag = conflicting_tag(a, b);
 
-    if (!tag.len && !affinity_clash(c, a, b))
+    if (!tag.len && !affinity_has_conflict(c, a, b))
         return true;
     buf_printf(why, "place.with requires " BYTES_FMT " and " BYTES_FMT " on one host, but ",
                BYTES_ARG(a->name), BYTES_ARG(b->name));
@@ -76,7 +76,7 @@ static bool validate_group(const struct affinity_view *v, const struct service_s
 {
     struct affinity_group g;
 
-    affinity_group(v, spec, &g);
+    affinity_collect_group(v, spec, &g);
     if (!is_affected(v, &g) || is_satisfiable(v->catalog, &g, &err->text))
         return true;
     err->service = spec->name;
@@ -113,7 +113,7 @@ bool validate_affinity(const struct catalog *c, const struct apply *request,
         if (spec->affinity_n && !validate_group(&v, spec, err))
             return false;
     }
-    for (const struct mention *m = mentions_all_rules(c); m; m = mentions_after(m)) {
+    for (const struct mention *m = mentions_first_any_rule(c); m; m = mentions_next_any(m)) {
         const struct service_spec *spec = affinity_find(&v, m->service->row.name);
 
         if (spec && !validate_group(&v, spec, err))
@@ -128,7 +128,7 @@ bool validate_affinity_closes_cycle(const struct catalog *c, const struct servic
     struct affinity_group g;
     uint32_t k = 0;
 
-    affinity_group(&(struct affinity_view){.catalog = c}, spec, &g);
+    affinity_collect_group(&(struct affinity_view){.catalog = c}, spec, &g);
     while (k < g.count && !affinity_has_rule(c, g.members[k], AFFINITY_KIND_WITH, name))
         k++;
     return k < g.count;

@@ -176,15 +176,16 @@ static unsigned find_used_port(const struct service_spec *spec, const struct pub
 static bool has_older_claim(const struct catalog *c, const struct service_spec *spec,
                             const struct service_spec *other, const struct published_port *p)
 {
-    const struct service *s = catalog_named(c, spec->name), *rival = catalog_named(c, other->name);
-    const struct published_port *mine = port_claims_same(port_claims_published(c, s), p);
+    const struct service *s = catalog_find_current(c, spec->name),
+                         *rival = catalog_find_current(c, other->name);
+    const struct published_port *mine = port_claims_find_exact(port_claims_published(c, s), p);
     const struct published_port *theirs = port_claims_find(port_claims_published(c, rival), p);
 
     return mine && theirs && port_claim_is_older(mine, s, theirs, rival);
 }
 
-static bool validate_pair(const struct catalog *c, const struct service_spec *spec,
-                          const struct service_spec *other, struct buf *why)
+static bool validate_port_conflicts(const struct catalog *c, const struct service_spec *spec,
+                                    const struct service_spec *other, struct buf *why)
 {
     for (uint32_t k = 0; k < spec->network.publish_n; k++) {
         const struct published_port *p = &spec->network.publish[k];
@@ -228,7 +229,7 @@ static bool validate_against_others(const struct catalog *c, const struct apply 
 
     for (uint32_t k = 0; k < request->specs_n && publishes; k++) {
         if (!bytes_equal(request->specs[k].name, spec->name) &&
-            !validate_pair(c, spec, &request->specs[k], why))
+            !validate_port_conflicts(c, spec, &request->specs[k], why))
             return false;
     }
     if (!publishes && !(c->networked && spec->ports_n))
@@ -236,7 +237,8 @@ static bool validate_against_others(const struct catalog *c, const struct apply 
     SERVICES_FOREACH(s, c)
     {
         if ((publishes || s->networked) && service_exists(c, s) &&
-            !is_requested(request, s->row.name) && !validate_pair(c, spec, service_spec(c, s), why))
+            !is_requested(request, s->row.name) &&
+            !validate_port_conflicts(c, spec, service_spec(c, s), why))
             return false;
     }
     return true;
@@ -292,7 +294,7 @@ bool validate_listeners(const struct catalog *c, const struct state *state,
 
         if (!spec->network.publish_n)
             continue;
-        const struct service *s = catalog_named(c, spec->name);
+        const struct service *s = catalog_find_current(c, spec->name);
 
         if (!hosts.items) /* Address blocks do not matter here, so any range will do. */
             hosts = host_claims_read(c, state, RANGE_DEFAULT, &mem);

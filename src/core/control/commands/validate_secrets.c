@@ -8,7 +8,7 @@ static bool validate_secret_use(const struct state *state, const struct secret_u
 {
     if (!label_is_variable(use->variable))
         buf_printf(why, BYTES_FMT " is not a valid variable name", BYTES_ARG(use->variable));
-    else if (!label_ok(use->name) || !state_get(state, TABLE_ID_SECRET, use->name))
+    else if (!label_is_valid(use->name) || !state_get(state, TABLE_ID_SECRET, use->name))
         buf_printf(why,
                    "there is no secret " BYTES_FMT ": set it first with `kith secret set " BYTES_FMT
                    "`",

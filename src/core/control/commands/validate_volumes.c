@@ -11,7 +11,7 @@ static bool validate_digests(const struct service_spec *spec, struct buf *why)
         const struct mount_spec *m = &spec->container.mounts[k];
         struct bytes blob = m->kind == MOUNT_KIND_CONTENT ? m->content : m->seed;
 
-        if (blob.len && !blob_digest_ok(blob))
+        if (blob.len && !blob_digest_is_valid(blob))
             buf_printf(why,
                        "the mount at " BYTES_FMT " names the local path " BYTES_FMT
                        ", which only `kith apply` and `kith deploy` can upload",
@@ -64,7 +64,7 @@ static bool validate_backup(const struct service_spec *spec, struct buf *why)
     struct bytes names[BACKUP_PARTS_MAX];
     struct backup_target target;
     const char *error = backup_target_parse(&target, spec->backup->to);
-    uint32_t volumes_n = backup_volume_names(spec, names);
+    uint32_t volumes_n = backup_list_volumes(spec, names);
 
     if (error)
         buf_printf(why, "backup.to %s", error);

@@ -19,7 +19,7 @@ void watch_deinit(struct watch *w)
         mem_free(w->items[k].services);
 }
 
-void watch_add(struct watch *w, const struct watched *command)
+void watch_add(struct watch *w, const struct watched_command *command)
 {
     if (w->count == WATCH_MAX) {
         mem_free(w->items[0].services);
@@ -32,7 +32,7 @@ void watch_add(struct watch *w, const struct watched *command)
 }
 
 /* Whether the service is in its desired state, regardless of which command set that last. */
-static bool in_effect(const struct context *c, const struct ulid *id)
+static bool is_in_desired_state(const struct context *c, const struct ulid *id)
 {
     const struct service *s = catalog_get(&c->catalog, id);
 
@@ -43,10 +43,10 @@ static bool in_effect(const struct context *c, const struct ulid *id)
     struct progress p;
 
     /* Fast path while instances are still starting. */
-    if (s->proven < service_wanted(&c->catalog, s))
+    if (s->proven < service_wanted_count(&c->catalog, s))
         return false;
     progress_compute(&c->catalog, s, &p);
-    return progress_settled(&c->catalog, s, &p);
+    return progress_is_settled(&c->catalog, s, &p);
 }
 
 /* A moved volume still counts for its previous host, to which it may return until its services are healthy on the
@@ -67,7 +67,7 @@ static bool has_volumes(const struct volumes *all, const struct ulid *node)
 /* Whether a drain is complete. Checks all instances, because runs of jobs do not move and the command's row lists a
  * limited number of services. */
 static bool is_drain_done(const struct context *c, const struct state *state,
-                          const struct watched *w)
+                          const struct watched_command *w)
 {
     struct arena mem = {0};
     struct command_row command;
@@ -88,14 +88,14 @@ static bool is_drain_done(const struct context *c, const struct state *state,
         return false;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        struct data_location data = s->job ? hold_locate(&c->catalog, service_placements(s))
+        struct data_location data = s->job ? hold_locate(&c->catalog, service_first_placement(s))
                                            : (struct data_location){.node = {{0}}};
 
-        if (ulid_equal(&data.node, &host->id) && service_active(&c->catalog, s) &&
+        if (ulid_equal(&data.node, &host->id) && service_is_active(&c->catalog, s) &&
             service_spec(&c->catalog, s)->data == DATA_KIND_STATE)
             return false;
         INSTANCES_FOREACH (i, service_instances(s)) {
-            if (!service_every_host(s) && ulid_equal(instance_node(i), &host->id) &&
+            if (!service_is_per_host(s) && ulid_equal(instance_node(i), &host->id) &&
                 instance_is_running(&c->catalog, i))
                 return false;
         }
@@ -103,12 +103,13 @@ static bool is_drain_done(const struct context *c, const struct state *state,
     return true;
 }
 
-static bool is_done(const struct context *c, const struct state *state, const struct watched *w)
+static bool is_done(const struct context *c, const struct state *state,
+                    const struct watched_command *w)
 {
     struct service *s;
 
     for (uint32_t k = 0; k < w->services_n; k++) {
-        if (!in_effect(c, &w->services[k]) ||
+        if (!is_in_desired_state(c, &w->services[k]) ||
             ((w->kind == COMMAND_KIND_MOVE || w->kind == COMMAND_KIND_DRAIN) &&
              !moving_is_done(c, &w->services[k])))
             return false;
@@ -119,21 +120,21 @@ static bool is_done(const struct context *c, const struct state *state, const st
         return true;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (service_running(&c->catalog, s))
+        if (service_count_running(&c->catalog, s))
             return false;
     }
     return true;
 }
 
 /* Whether a version that the command applied was rolled back automatically. */
-static bool was_rolled_back(const struct context *c, const struct watched *w)
+static bool was_rolled_back(const struct context *c, const struct watched_command *w)
 {
     for (uint32_t k = 0; k < w->services_n; k++) {
         const struct service *s = catalog_get(&c->catalog, &w->services[k]);
 
         if (!s || !s->known || !ulid_equal(&s->row.command, &w->id))
             continue;
-        struct ulid applied = service_applied(s);
+        struct ulid applied = service_applied_version(s);
 
         if (!ulid_equal(&applied, &s->row.spec))
             return true;
@@ -143,7 +144,7 @@ static bool was_rolled_back(const struct context *c, const struct watched *w)
 
 /* Whether a later command reverted this apply. Reaching the desired state is then no success of this command. */
 static bool was_reverted(const struct context *c, const struct state *state,
-                         const struct watched *w)
+                         const struct watched_command *w)
 {
     struct arena mem = {0};
     /* A command row lists all its services, so avoid decoding it again for each service. */
@@ -170,7 +171,7 @@ static bool was_reverted(const struct context *c, const struct state *state,
 }
 
 static enum command_state compute_outcome(const struct context *c, const struct state *state,
-                                          const struct watched *w, struct bytes *ret_why)
+                                          const struct watched_command *w, struct bytes *ret_why)
 {
     if (was_rolled_back(c, w)) {
         *ret_why =
@@ -186,13 +187,13 @@ static enum command_state compute_outcome(const struct context *c, const struct 
     return COMMAND_STATE_FAILED;
 }
 
-static struct watched watched_of(const struct ulid *id, const struct command_row *command)
+static struct watched_command watched_of(const struct ulid *id, const struct command_row *command)
 {
-    return (struct watched){.id = *id,
-                            .kind = command->kind,
-                            .services = (struct ulid *)(uintptr_t)command->services,
-                            .services_n = command->services_n,
-                            .next_number = 2};
+    return (struct watched_command){.id = *id,
+                                    .kind = command->kind,
+                                    .services = (struct ulid *)(uintptr_t)command->services,
+                                    .services_n = command->services_n,
+                                    .next_event = 2};
 }
 
 enum command_state watch_outcome(const struct context *c, const struct state *state,
@@ -203,7 +204,7 @@ enum command_state watch_outcome(const struct context *c, const struct state *st
     struct command_row command;
 
     if (command_read(state, id, &command, &mem)) {
-        struct watched w = watched_of(id, &command);
+        struct watched_command w = watched_of(id, &command);
 
         ret = compute_outcome(c, state, &w, ret_why);
     }
@@ -213,7 +214,7 @@ enum command_state watch_outcome(const struct context *c, const struct state *st
 
 /* Returns the instance's problem, or an empty string. Between two crashes an instance reports only that it is
  * starting, or nothing, so this reports its number of exits (`ends`). */
-static struct bytes problem_of(const struct instance_row *status, struct arena *mem)
+static struct bytes describe_problem(const struct instance_row *status, struct arena *mem)
 {
     bool is_up = status->state == INSTANCE_STATE_RUNNING;
 
@@ -225,7 +226,8 @@ static struct bytes problem_of(const struct instance_row *status, struct arena *
     return is_up ? (struct bytes){0} : status->reason;
 }
 
-static struct bytes obstacle_of(const struct service *s, bool *ret_permanent, struct arena *mem)
+static struct bytes find_service_obstacle(const struct service *s, bool *ret_permanent,
+                                          struct arena *mem)
 {
     const struct instance *i;
     struct bytes reason = {0};
@@ -239,7 +241,7 @@ static struct bytes obstacle_of(const struct service *s, bool *ret_permanent, st
 
         possible = possible || !current || !status->impossible;
         if (current && (!reason.len || status->impossible))
-            reason = problem_of(status, mem);
+            reason = describe_problem(status, mem);
     }
     *ret_permanent = reason.len && !possible;
     return reason.len ? bytes_str(arena_printf(mem, BYTES_FMT ": " BYTES_FMT,
@@ -247,8 +249,8 @@ static struct bytes obstacle_of(const struct service *s, bool *ret_permanent, st
                       : reason;
 }
 
-struct bytes watch_obstacle(const struct context *c, const struct state *state,
-                            const struct ulid *id, bool *ret_permanent, struct arena *mem)
+struct bytes watch_find_obstacle(const struct context *c, const struct state *state,
+                                 const struct ulid *id, bool *ret_permanent, struct arena *mem)
 {
     struct command_row command;
     struct bytes ret = {0};
@@ -258,20 +260,21 @@ struct bytes watch_obstacle(const struct context *c, const struct state *state,
         return ret;
     for (uint32_t k = 0; k < command.services_n && !*ret_permanent; k++) {
         const struct service *s = catalog_get(&c->catalog, &command.services[k]);
-        bool runs = s && s->known && !s->job && service_active(&c->catalog, s);
-        struct bytes obstacle = runs ? obstacle_of(s, ret_permanent, mem) : (struct bytes){0};
+        bool runs = s && s->known && !s->job && service_is_active(&c->catalog, s);
+        struct bytes obstacle =
+            runs ? find_service_obstacle(s, ret_permanent, mem) : (struct bytes){0};
 
         ret = *ret_permanent || !ret.len ? obstacle : ret;
     }
     return ret;
 }
 
-void watch_settle(struct watch *watch, struct context *c, struct turn *t)
+void watch_reconcile(struct watch *watch, struct context *c, struct turn *t)
 {
     uint32_t kept = 0;
 
     for (uint32_t k = 0; k < watch->count; k++) {
-        struct watched *w = &watch->items[k];
+        struct watched_command *w = &watch->items[k];
         struct bytes why;
         enum command_state state = compute_outcome(c, t->state, w, &why);
 
@@ -279,14 +282,14 @@ void watch_settle(struct watch *watch, struct context *c, struct turn *t)
             watch->items[kept++] = *w;
             continue;
         }
-        draft_event(c, t, &w->id, w->next_number, state, why);
+        draft_write_event(c, t, &w->id, w->next_event, state, why);
         mem_free(w->services);
     }
     watch->count = kept;
 }
 
-static void take_over(struct watch *watch, const struct context *c, const struct turn *t,
-                      const struct ulid *id)
+static void take_over_command(struct watch *watch, const struct context *c, const struct turn *t,
+                              const struct ulid *id)
 {
     struct arena mem = {0};
     struct command_row command;
@@ -301,7 +304,7 @@ static void take_over(struct watch *watch, const struct context *c, const struct
         command.at_ms + TAKE_OVER_MS > t->wall_us / KITH_MS &&
         !state_get(t->state, TABLE_ID_BATCH, ulid_bytes(&command.cause)) &&
         command_read_info(c, t->state, id, &info, &mem) && info.state == COMMAND_STATE_ACCEPTED) {
-        struct watched w = watched_of(id, &command);
+        struct watched_command w = watched_of(id, &command);
 
         watch_add(watch, &w);
     }
@@ -323,8 +326,8 @@ void watch_take_over(struct watch *watch, const struct context *c, const struct 
         memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
         if (row->key.data[row->key.len - 1] == 1 &&
             (!next || memcmp(next->key.data + sizeof(id.b), id.b, sizeof(id.b)) != 0) &&
-            (own || place_coordinates(&c->catalog, &id)))
-            take_over(watch, c, t, &id);
+            (own || coordinator_is_self(&c->catalog, &id)))
+            take_over_command(watch, c, t, &id);
         row = next;
     }
 }
@@ -337,8 +340,8 @@ void watch_on_event_row(struct watch *watch, struct context *c, const struct tur
     if (row->flags & ROW_TOMBSTONE || node_is_alive(&c->catalog, &row->origin))
         return;
     memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
-    if (!place_coordinates(&c->catalog, &id))
+    if (!coordinator_is_self(&c->catalog, &id))
         return;
-    take_over(watch, c, t, &id);
+    take_over_command(watch, c, t, &id);
     c->dirty = true;
 }

@@ -12,23 +12,24 @@
 
 struct context;
 
-struct watched {
+struct watched_command {
     struct ulid id;
     enum command_kind kind;
     struct ulid *services;
     uint32_t services_n;
-    uint32_t next_number; /* Number of the command's next history event. */
+    uint32_t next_event; /* Number of the command's next history event. */
 };
 
 struct watch { /* A zeroed struct is valid and empty. */
-    struct watched items[WATCH_MAX];
+    struct watched_command items[WATCH_MAX];
     uint32_t count;
 };
 
 void watch_deinit(struct watch *w);
-void watch_add(struct watch *w, const struct watched *command); /* Copies the list of services. */
+void watch_add(struct watch *w,
+               const struct watched_command *command); /* Copies the list of services. */
 /* Records the outcome of commands that have taken effect or failed, and stops watching them. */
-void watch_settle(struct watch *watch, struct context *c, struct turn *t);
+void watch_reconcile(struct watch *watch, struct context *c, struct turn *t);
 /* Takes over the unfinished commands of `node`: a lost host, or this host after a restart. */
 void watch_take_over(struct watch *watch, const struct context *c, const struct turn *t,
                      const struct ulid *node);
@@ -43,7 +44,7 @@ enum command_state watch_outcome(const struct context *c, const struct state *st
 /* Returns why a RUNNING command has not taken effect, as reported by one of its instances; empty if none reports a
  * problem. Allocated in mem. Sets *ret_permanent if no instance of that service can start, and waiting would not
  * help. */
-struct bytes watch_obstacle(const struct context *c, const struct state *state,
-                            const struct ulid *id, bool *ret_permanent, struct arena *mem);
+struct bytes watch_find_obstacle(const struct context *c, const struct state *state,
+                                 const struct ulid *id, bool *ret_permanent, struct arena *mem);
 
 #endif

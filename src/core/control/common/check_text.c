@@ -16,7 +16,7 @@ bool check_text_may_read(const struct incoming *in, struct bytes service)
 {
     return !in->permissions ||
            authority_allows(in->permissions, ACCESS_RIGHT_READ,
-                            authority_one(OBJECT_KIND_SERVICE, service), /* why= */ NULL);
+                            authority_object(OBJECT_KIND_SERVICE, service), /* why= */ NULL);
 }
 
 void check_text_filter_report(struct buf *out, struct bytes report)

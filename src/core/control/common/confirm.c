@@ -13,8 +13,8 @@
 
 #include <string.h>
 
-#define PART_BYTES  60000u /* A part is closed once its records reach this size. */
-#define NAMES_SHOWN 8u
+#define PART_BYTES       60000u /* A part is closed once its records reach this size. */
+#define NAMES_LISTED_MAX 8u
 
 struct confirmer { /* One member's progress. */
     struct ulid node;
@@ -23,7 +23,7 @@ struct confirmer { /* One member's progress. */
 };
 
 struct confirmation {
-    uint64_t number; /* Correlation id of the first part; the others are consecutive. */
+    uint64_t first_id; /* Correlation id of the first part; the others are consecutive. */
     struct ack ack;
     struct envelope envelope;
     struct principal who;
@@ -34,17 +34,17 @@ struct confirmation {
     uint32_t parts_n;
     struct confirmer *members;
     uint32_t members_n, members_cap;
-    uint64_t token; /* The rows are not sent before this store batch is on the local disk. */
-    kith_time until_us;
+    uint64_t store_token; /* The rows are not sent before this store batch is on the local disk. */
+    kith_time deadline_us;
 };
 
-static void confirm_free(struct confirmation *w)
+static void confirm_free(struct confirmation *conf)
 {
-    for (uint32_t k = 0; k < w->parts_n; k++)
-        buf_deinit(&w->parts[k]);
-    buf_deinit(&w->payload);
-    mem_free(w->members);
-    mem_free(w);
+    for (uint32_t k = 0; k < conf->parts_n; k++)
+        buf_deinit(&conf->parts[k]);
+    buf_deinit(&conf->payload);
+    mem_free(conf->members);
+    mem_free(conf);
 }
 
 void confirms_deinit(struct confirms *c)
@@ -71,22 +71,22 @@ static void add_record(struct confirm_rows *r, struct bytes record)
     r->records[r->records_n++] = arena_bytes(&r->mem, record);
 }
 
-void confirm_row(struct confirm_rows *r, const struct turn *t, enum table_id table,
-                 struct bytes key)
+void confirm_add_row(struct confirm_rows *r, const struct turn *t, enum table_id table,
+                     struct bytes key)
 {
     owners_sign(t->state);
 
-    const struct row *row = state_held(t->state, table, key);
+    const struct row *row = state_get_any(t->state, table, key);
 
     if (row)
         add_record(r, row->record);
 }
 
-void confirm_prefix(struct confirm_rows *r, const struct turn *t, enum table_id table,
-                    struct bytes prefix)
+void confirm_add_prefix(struct confirm_rows *r, const struct turn *t, enum table_id table,
+                        struct bytes prefix)
 {
-    for (const struct row *row = state_first_held(t->state, table, prefix); row;
-         row = state_next_held(t->state, row, prefix))
+    for (const struct row *row = state_first_any(t->state, table, prefix); row;
+         row = state_next_any(t->state, row, prefix))
         add_record(r, row->record);
 }
 
@@ -102,10 +102,10 @@ static int compare_gathered(const struct gathered *a, const struct gathered *b)
 
 TREE_DEFINE(gathered_tree, gathered, by_record, compare_gathered)
 
-void confirm_unpushed(struct confirm_rows *r, const struct turn *t)
+void confirm_add_local_writes(struct confirm_rows *r, const struct turn *t)
 {
     const struct bytes *records;
-    size_t n = state_unpushed(t->state, &records);
+    size_t n = state_list_unpushed(t->state, &records);
     struct gathered *all = arena_array(&r->mem, r->records_n, sizeof(*all));
     struct gathered_tree have = {0};
 
@@ -122,52 +122,52 @@ void confirm_unpushed(struct confirm_rows *r, const struct turn *t)
 }
 
 /* Encodes the rows into parts. Returns false if they need more than CONFIRM_PARTS. */
-static bool make_parts(struct confirmation *w, const struct confirm_rows *rows)
+static bool make_parts(struct confirmation *conf, const struct confirm_rows *rows)
 {
     for (uint32_t at = 0; at < rows->records_n;) {
-        struct confirm_ask part = {.durable = w->ack.kind != ACK_KIND_CONVERGED,
+        struct confirm_ask part = {.durable = conf->ack.kind != ACK_KIND_CONVERGED,
                                    .records = rows->records + at};
         size_t bytes = 0;
 
-        if (w->parts_n == CONFIRM_PARTS)
+        if (conf->parts_n == CONFIRM_PARTS)
             return false;
         while (at < rows->records_n && (!part.records_n || bytes < PART_BYTES))
             bytes += rows->records[at++].len, part.records_n++;
-        confirm_ask_encode(&w->parts[w->parts_n++], &part);
+        confirm_ask_encode(&conf->parts[conf->parts_n++], &part);
     }
     return true;
 }
 
 /* ---- counting confirmations ---- */
 
-static bool has_all_parts(const struct confirmation *w, const struct confirmer *m)
+static bool has_all_parts(const struct confirmation *conf, const struct confirmer *m)
 {
-    uint64_t all = w->parts_n == CONFIRM_PARTS ? UINT64_MAX : (UINT64_C(1) << w->parts_n) - 1;
+    uint64_t all = conf->parts_n == CONFIRM_PARTS ? UINT64_MAX : (UINT64_C(1) << conf->parts_n) - 1;
 
     return m->parts == all;
 }
 
-static struct confirmer *find_member(struct confirmation *w, const struct ulid *node)
+static struct confirmer *find_member(struct confirmation *conf, const struct ulid *node)
 {
-    for (uint32_t k = 0; k < w->members_n; k++) {
-        if (ulid_equal(&w->members[k].node, node))
-            return &w->members[k];
+    for (uint32_t k = 0; k < conf->members_n; k++) {
+        if (ulid_equal(&conf->members[k].node, node))
+            return &conf->members[k];
     }
     return NULL;
 }
 
-static struct confirmer *find_or_add_member(struct confirmation *w, const struct ulid *node)
+static struct confirmer *find_or_add_member(struct confirmation *conf, const struct ulid *node)
 {
-    struct confirmer *m = find_member(w, node);
+    struct confirmer *m = find_member(conf, node);
 
     if (m)
         return m;
-    if (w->members_n == w->members_cap) {
-        w->members_cap = w->members_cap ? 2 * w->members_cap : 16;
-        w->members = mem_grow(w->members, w->members_cap, sizeof(*w->members));
+    if (conf->members_n == conf->members_cap) {
+        conf->members_cap = conf->members_cap ? 2 * conf->members_cap : 16;
+        conf->members = mem_grow(conf->members, conf->members_cap, sizeof(*conf->members));
     }
-    w->members[w->members_n] = (struct confirmer){.node = *node, .sent_us = KITH_NEVER};
-    return &w->members[w->members_n++];
+    conf->members[conf->members_n] = (struct confirmer){.node = *node, .sent_us = KITH_NEVER};
+    return &conf->members[conf->members_n++];
 }
 
 /* Confirmations received and required, both including this host. */
@@ -175,7 +175,7 @@ struct tally {
     uint32_t have, wanted;
 };
 
-static struct tally count_confirmations(const struct context *c, struct confirmation *w)
+static struct tally count_confirmations(const struct context *c, struct confirmation *conf)
 {
     struct tally t = {.have = 1};
     uint32_t live = 1, known = 1;
@@ -184,30 +184,31 @@ static struct tally count_confirmations(const struct context *c, struct confirma
          m = members_next(c->catalog.members, m)) {
         if (ulid_equal(&m->id, &c->self) || m->forgotten)
             continue;
-        const struct confirmer *acks = find_member(w, &m->id);
-        bool lives = m->state == MEMBER_STATE_ALIVE;
+        const struct confirmer *acks = find_member(conf, &m->id);
+        bool alive = m->state == MEMBER_STATE_ALIVE;
 
-        live += lives;
-        known += lives || m->state == MEMBER_STATE_DEAD;
-        t.have += acks && has_all_parts(w, acks) && (lives || w->ack.kind != ACK_KIND_CONVERGED);
+        live += alive;
+        known += alive || m->state == MEMBER_STATE_DEAD;
+        t.have +=
+            acks && has_all_parts(conf, acks) && (alive || conf->ack.kind != ACK_KIND_CONVERGED);
     }
-    t.wanted = w->ack.kind == ACK_KIND_COUNT      ? w->ack.count
-               : w->ack.kind == ACK_KIND_MAJORITY ? known / 2 + 1
-                                                  : live;
+    t.wanted = conf->ack.kind == ACK_KIND_COUNT      ? conf->ack.count
+               : conf->ack.kind == ACK_KIND_MAJORITY ? known / 2 + 1
+                                                     : live;
     return t;
 }
 
 /* Whether every live member has confirmed. For `all` and `converged` a count is not enough, because a member may
  * have died after confirming. */
-static bool all_live_have(const struct context *c, struct confirmation *w)
+static bool have_all_live_confirmed(const struct context *c, struct confirmation *conf)
 {
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
         if (ulid_equal(&m->id, &c->self) || m->forgotten || m->state != MEMBER_STATE_ALIVE)
             continue;
-        const struct confirmer *acks = find_member(w, &m->id);
+        const struct confirmer *acks = find_member(conf, &m->id);
 
-        if (!acks || !has_all_parts(w, acks))
+        if (!acks || !has_all_parts(conf, acks))
             return false;
     }
     return true;
@@ -215,52 +216,53 @@ static bool all_live_have(const struct context *c, struct confirmation *w)
 
 /* Whether a majority of the voters has confirmed. Voters that left the cluster still count, because they may be back
  * behind a partition. */
-static bool most_voters_have(const struct context *c, struct confirmation *w)
+static bool has_voter_majority(const struct context *c, struct confirmation *conf)
 {
     uint32_t have = voters_can_vote(&c->catalog, &c->self);
 
-    for (uint32_t k = 0; k < w->members_n; k++)
-        have +=
-            has_all_parts(w, &w->members[k]) && voters_can_vote(&c->catalog, &w->members[k].node);
+    for (uint32_t k = 0; k < conf->members_n; k++)
+        have += has_all_parts(conf, &conf->members[k]) &&
+                voters_can_vote(&c->catalog, &conf->members[k].node);
     struct quorum q = quorum_of(&c->catalog);
 
-    return !q.waiting && have > q.known / 2;
+    return !q.waiting && have > q.total / 2;
 }
 
-static bool is_enough(const struct context *c, struct confirmation *w)
+static bool is_confirmed(const struct context *c, struct confirmation *conf)
 {
-    struct tally t = count_confirmations(c, w);
+    struct tally t = count_confirmations(c, conf);
 
-    if (w->ack.kind == ACK_KIND_ALL || w->ack.kind == ACK_KIND_CONVERGED)
-        return all_live_have(c, w);
-    return t.have >= t.wanted && (w->ack.kind != ACK_KIND_MAJORITY || most_voters_have(c, w));
+    if (conf->ack.kind == ACK_KIND_ALL || conf->ack.kind == ACK_KIND_CONVERGED)
+        return have_all_live_confirmed(c, conf);
+    return t.have >= t.wanted &&
+           (conf->ack.kind != ACK_KIND_MAJORITY || has_voter_majority(c, conf));
 }
 
 /* ---- sending ---- */
 
-static void send_parts(struct turn *t, struct confirmation *w, struct confirmer *m,
+static void send_parts(struct turn *t, struct confirmation *conf, struct confirmer *m,
                        struct bytes uri)
 {
-    uint64_t before = effects_wait(t->out, w->token);
+    uint64_t before = effects_wait(t->out, conf->store_token);
 
-    for (uint32_t k = 0; k < w->parts_n; k++) {
+    for (uint32_t k = 0; k < conf->parts_n; k++) {
         if (!(m->parts & UINT64_C(1) << k))
-            post_send(t->post, t->out, uri, WIRE_CONFIRM_ASK, buf_bytes(&w->parts[k]),
-                      w->number + k);
+            post_send(t->post, t->out, uri, WIRE_CONFIRM_ASK, buf_bytes(&conf->parts[k]),
+                      conf->first_id + k);
     }
     effects_wait(t->out, before);
     m->sent_us = t->now_us;
 }
 
 /* Sends the unconfirmed parts to live members that were not contacted within CONFIRM_RETRY, up to the window size. */
-static void send_to_members(struct context *c, struct turn *t, struct confirmation *w)
+static void send_to_members(struct context *c, struct turn *t, struct confirmation *conf)
 {
     uint32_t in_flight = 0;
 
-    for (uint32_t k = 0; k < w->members_n; k++)
-        in_flight += !has_all_parts(w, &w->members[k]) &&
-                     t->now_us - w->members[k].sent_us < CONFIRM_RETRY &&
-                     w->members[k].sent_us != KITH_NEVER;
+    for (uint32_t k = 0; k < conf->members_n; k++)
+        in_flight += !has_all_parts(conf, &conf->members[k]) &&
+                     t->now_us - conf->members[k].sent_us < CONFIRM_RETRY &&
+                     conf->members[k].sent_us != KITH_NEVER;
     for (const struct member *m = members_first(c->catalog.members);
          m && in_flight < CONFIRM_WINDOW; m = members_next(c->catalog.members, m)) {
         struct bytes uri = member_uri(m, ADDR_ROLE_BULK);
@@ -268,21 +270,21 @@ static void send_to_members(struct context *c, struct turn *t, struct confirmati
         if (ulid_equal(&m->id, &c->self) || m->forgotten || m->state != MEMBER_STATE_ALIVE ||
             !uri.len)
             continue;
-        struct confirmer *acks = find_or_add_member(w, &m->id);
+        struct confirmer *acks = find_or_add_member(conf, &m->id);
 
-        if (has_all_parts(w, acks) ||
+        if (has_all_parts(conf, acks) ||
             (acks->sent_us != KITH_NEVER && t->now_us - acks->sent_us < CONFIRM_RETRY))
             continue;
-        send_parts(t, w, acks, uri);
+        send_parts(t, conf, acks, uri);
         in_flight++;
     }
 }
 
 /* ---- completion ---- */
 
-static struct incoming client_request(const struct confirmation *w)
+static struct incoming client_request(const struct confirmation *conf)
 {
-    return (struct incoming){.who = w->who, .envelope = &w->envelope, .route = w->route};
+    return (struct incoming){.who = conf->who, .envelope = &conf->envelope, .route = conf->route};
 }
 
 static void remove_confirmation(struct confirms *c, uint32_t index)
@@ -292,24 +294,24 @@ static void remove_confirmation(struct confirms *c, uint32_t index)
 }
 
 /* Appends the names of the members that have not confirmed, and returns their number. */
-static uint32_t print_missing(const struct context *c, struct confirmation *w, struct buf *out)
+static uint32_t print_missing(const struct context *c, struct confirmation *conf, struct buf *out)
 {
     uint32_t missing = 0;
 
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
-        const struct confirmer *acks = find_member(w, &m->id);
+        const struct confirmer *acks = find_member(conf, &m->id);
 
         if (ulid_equal(&m->id, &c->self) || m->forgotten || m->state == MEMBER_STATE_LEFT ||
-            (acks && has_all_parts(w, acks)))
+            (acks && has_all_parts(conf, acks)))
             continue;
-        if (missing++ < NAMES_SHOWN)
+        if (missing++ < NAMES_LISTED_MAX)
             buf_printf(out, "%s" BYTES_FMT "%s", missing > 1 ? ", " : "",
                        BYTES_ARG(node_name(&c->catalog, &m->id)),
                        m->state == MEMBER_STATE_ALIVE ? "" : " (dead)");
     }
-    if (missing > NAMES_SHOWN)
-        buf_printf(out, " and %u more", missing - NAMES_SHOWN);
+    if (missing > NAMES_LISTED_MAX)
+        buf_printf(out, " and %u more", missing - NAMES_LISTED_MAX);
     if (!missing)
         buf_str(out, "there are no other hosts");
     return missing;
@@ -317,15 +319,15 @@ static uint32_t print_missing(const struct context *c, struct confirmation *w, s
 
 /* `all` does not wait for hosts that are considered dead, but such a host may only be partitioned, and keep running
  * without the change. Lists these hosts in a `done` response. */
-static void append_missing_hosts(const struct context *c, struct confirmation *w)
+static void append_missing_hosts(const struct context *c, struct confirmation *conf)
 {
     struct buf missing = {0};
     struct arena mem = {0};
     struct wire_error err;
     struct done response;
 
-    if (print_missing(c, w, &missing) &&
-        !done_decode(&response, buf_bytes(&w->payload), &mem, &err)) {
+    if (print_missing(c, conf, &missing) &&
+        !done_decode(&response, buf_bytes(&conf->payload), &mem, &err)) {
         const char *text = arena_printf(
             &mem,
             BYTES_FMT
@@ -333,31 +335,31 @@ static void append_missing_hosts(const struct context *c, struct confirmation *w
             BYTES_ARG(response.text), buf_cstr(&missing));
 
         response.text = wire_text_clip(bytes_str(text), DONE_TEXT_MAX);
-        buf_reset(&w->payload);
-        done_encode(&w->payload, &response);
+        buf_reset(&conf->payload);
+        done_encode(&conf->payload, &response);
     }
     buf_deinit(&missing);
     arena_deinit(&mem);
 }
 
-static void respond_confirmed(const struct context *c, struct turn *t, struct confirmation *w)
+static void respond_confirmed(const struct context *c, struct turn *t, struct confirmation *conf)
 {
-    struct incoming in = client_request(w);
+    struct incoming in = client_request(conf);
 
-    if (w->ack.kind == ACK_KIND_ALL && w->kind == WIRE_DONE)
-        append_missing_hosts(c, w);
-    turn_reply(t, &in, w->kind, buf_bytes(&w->payload), w->token);
+    if (conf->ack.kind == ACK_KIND_ALL && conf->kind == WIRE_DONE)
+        append_missing_hosts(c, conf);
+    turn_reply(t, &in, conf->kind, buf_bytes(&conf->payload), conf->store_token);
 }
 
-static void respond_timed_out(const struct context *c, struct turn *t, struct confirmation *w)
+static void respond_timed_out(const struct context *c, struct turn *t, struct confirmation *conf)
 {
-    struct tally now = count_confirmations(c, w);
-    struct incoming in = client_request(w);
+    struct tally now = count_confirmations(c, conf);
+    struct incoming in = client_request(conf);
     struct buf missing = {0};
     struct arena mem = {0};
 
-    print_missing(c, w, &missing);
-    if (w->ack.kind == ACK_KIND_MAJORITY && now.have >= now.wanted)
+    print_missing(c, conf, &missing);
+    if (conf->ack.kind == ACK_KIND_MAJORITY && now.have >= now.wanted)
         turn_fail(
             t, &in, FAIL_CODE_UNCONFIRMED, "%s",
             quorum_describe(&mem, &c->catalog, "done here, but not on most voters' disks: ", ""));
@@ -366,29 +368,30 @@ static void respond_timed_out(const struct context *c, struct turn *t, struct co
             t, &in, FAIL_CODE_UNCONFIRMED,
             "done here, but only %u of %u have %s in time; missing: %s. They receive it when they come back",
             now.have, now.wanted,
-            w->ack.kind == ACK_KIND_CONVERGED ? "applied it" : "stored it on disk",
+            conf->ack.kind == ACK_KIND_CONVERGED ? "applied it" : "stored it on disk",
             buf_cstr(&missing));
     buf_deinit(&missing);
     arena_deinit(&mem);
 }
 
-kith_time confirm_settle(struct context *c, struct turn *t)
+kith_time confirm_reconcile(struct context *c, struct turn *t)
 {
     struct confirms *all = &c->confirms;
     kith_time at_us = KITH_NEVER;
 
     for (uint32_t k = all->count; k-- > 0;) {
-        struct confirmation *w = all->items[k];
+        struct confirmation *conf = all->items[k];
 
-        if (is_enough(c, w)) {
-            respond_confirmed(c, t, w);
+        if (is_confirmed(c, conf)) {
+            respond_confirmed(c, t, conf);
             remove_confirmation(all, k);
-        } else if (t->now_us >= w->until_us) {
-            respond_timed_out(c, t, w);
+        } else if (t->now_us >= conf->deadline_us) {
+            respond_timed_out(c, t, conf);
             remove_confirmation(all, k);
         } else {
-            send_to_members(c, t, w);
-            at_us = kith_time_min(at_us, kith_time_min(w->until_us, t->now_us + CONFIRM_RETRY));
+            send_to_members(c, t, conf);
+            at_us =
+                kith_time_min(at_us, kith_time_min(conf->deadline_us, t->now_us + CONFIRM_RETRY));
         }
     }
     return at_us;
@@ -406,26 +409,26 @@ static kith_time timeout_of(const struct incoming *in)
     if (ms == 0 || ms > INT32_MAX)
         return CONFIRM_TIMEOUT;
     kith_time timeout_us = (kith_time)ms * KITH_MS;
-    kith_time least_us = kith_time_min(timeout_us / 2, REPORT_TIME);
+    kith_time margin_us = kith_time_min(timeout_us / 2, REPORT_TIME);
 
-    return timeout_us - (timeout_us / 10 > least_us ? timeout_us / 10 : least_us);
+    return timeout_us - (timeout_us / 10 > margin_us ? timeout_us / 10 : margin_us);
 }
 
 static struct confirmation *new_confirmation(const struct turn *t, const struct incoming *in,
                                              const struct ack *ack, enum wire_kind kind,
                                              struct bytes payload)
 {
-    struct confirmation *w = mem_alloc(sizeof(*w));
+    struct confirmation *conf = mem_alloc(sizeof(*conf));
 
-    w->ack = *ack;
-    w->envelope.correlation = in->envelope->correlation;
-    w->who = (struct principal){.kind = in->who.kind, .id = in->who.id};
-    w->route = in->route;
-    w->kind = kind;
-    buf_append(&w->payload, payload.data, payload.len);
-    w->token = state_unstored(t->state);
-    w->until_us = t->now_us + timeout_of(in);
-    return w;
+    conf->ack = *ack;
+    conf->envelope.correlation = in->envelope->correlation;
+    conf->who = (struct principal){.kind = in->who.kind, .id = in->who.id};
+    conf->route = in->route;
+    conf->kind = kind;
+    buf_append(&conf->payload, payload.data, payload.len);
+    conf->store_token = state_unstored_token(t->state);
+    conf->deadline_us = t->now_us + timeout_of(in);
+    return conf;
 }
 
 void confirm_respond(struct context *c, struct turn *t, const struct incoming *in,
@@ -435,7 +438,7 @@ void confirm_respond(struct context *c, struct turn *t, const struct incoming *i
     struct confirms *all = &c->confirms;
 
     if (ack->kind == ACK_KIND_HERE || in->route == 0) {
-        turn_reply(t, in, kind, payload, state_unstored(t->state));
+        turn_reply(t, in, kind, payload, state_unstored_token(t->state));
         return;
     }
     if (all->count == CONFIRMS_MAX) {
@@ -443,29 +446,29 @@ void confirm_respond(struct context *c, struct turn *t, const struct incoming *i
                   "done here, but too many commands are waiting for confirmation from other hosts");
         return;
     }
-    struct confirmation *w = new_confirmation(t, in, ack, kind, payload);
+    struct confirmation *conf = new_confirmation(t, in, ack, kind, payload);
 
-    if (!make_parts(w, rows)) {
+    if (!make_parts(conf, rows)) {
         turn_fail(t, in, FAIL_CODE_UNCONFIRMED,
                   "done here, but it is too large for other hosts to confirm: apply it in parts");
-        confirm_free(w);
+        confirm_free(conf);
         return;
     }
-    w->number = all->last_number + 1;
-    all->last_number += CONFIRM_PARTS;
-    all->items[all->count++] = w;
+    conf->first_id = all->last_correlation + 1;
+    all->last_correlation += CONFIRM_PARTS;
+    all->items[all->count++] = conf;
     c->dirty = true;
 }
 
 void confirm_send_unacked(struct context *c, struct turn *t, const struct confirm_rows *rows)
 {
-    struct confirmation *w = mem_alloc(sizeof(*w));
+    struct confirmation *conf = mem_alloc(sizeof(*conf));
 
-    w->ack.kind = ACK_KIND_CONVERGED;
-    w->token = state_unstored(t->state);
-    if (make_parts(w, rows))
-        send_to_members(c, t, w);
-    confirm_free(w);
+    conf->ack.kind = ACK_KIND_CONVERGED;
+    conf->store_token = state_unstored_token(t->state);
+    if (make_parts(conf, rows))
+        send_to_members(c, t, conf);
+    confirm_free(conf);
 }
 
 /* ---- between peers ---- */
@@ -486,7 +489,7 @@ void confirm_receive(struct turn *t, const struct incoming *in)
     if (good) { /* On failure send nothing, so that the sender reports this host as missing. */
         confirmed_encode(&out, &(struct confirmed){0});
         turn_reply(t, in, WIRE_CONFIRMED, buf_bytes(&out),
-                   request.durable ? state_unstored(t->state) : 0);
+                   request.durable ? state_unstored_token(t->state) : 0);
     }
     buf_deinit(&out);
     arena_deinit(&mem);
@@ -498,14 +501,14 @@ void confirm_received(struct context *c, struct turn *t, const struct incoming *
 
     (void)t;
     for (uint32_t k = 0; k < c->confirms.count; k++) {
-        struct confirmation *w = c->confirms.items[k];
+        struct confirmation *conf = c->confirms.items[k];
 
-        if (number < w->number || number >= w->number + w->parts_n)
+        if (number < conf->first_id || number >= conf->first_id + conf->parts_n)
             continue;
-        struct confirmer *m = find_member(w, &in->who.id);
+        struct confirmer *m = find_member(conf, &in->who.id);
 
         if (m)
-            m->parts |= UINT64_C(1) << (number - w->number);
+            m->parts |= UINT64_C(1) << (number - conf->first_id);
         c->dirty = true;
     }
 }

@@ -37,7 +37,7 @@ struct confirmation;
 struct confirms { /* A zeroed struct is valid and empty. */
     struct confirmation *items[CONFIRMS_MAX];
     uint32_t count;
-    uint64_t last_number;
+    uint64_t last_correlation;
 };
 
 void confirms_deinit(struct confirms *c);
@@ -51,14 +51,14 @@ struct confirm_rows {
 
 void confirm_rows_deinit(struct confirm_rows *r);
 /* Adds the current row or tombstone with this key, if there is one. */
-void confirm_row(struct confirm_rows *r, const struct turn *t, enum table_id table,
-                 struct bytes key);
+void confirm_add_row(struct confirm_rows *r, const struct turn *t, enum table_id table,
+                     struct bytes key);
 
 /* Adds all rows and tombstones with this key prefix. Not for tables whose rows are signed. */
-void confirm_prefix(struct confirm_rows *r, const struct turn *t, enum table_id table,
-                    struct bytes prefix);
+void confirm_add_prefix(struct confirm_rows *r, const struct turn *t, enum table_id table,
+                        struct bytes prefix);
 /* Adds every local write that has not been broadcast or added yet. This covers all writes of the current command. */
-void confirm_unpushed(struct confirm_rows *r, const struct turn *t);
+void confirm_add_local_writes(struct confirm_rows *r, const struct turn *t);
 
 /* Sends `payload` as the response once the rows are confirmed as `ack` requires, or else sends `failed`. */
 void confirm_respond(struct context *c, struct turn *t, const struct incoming *in,
@@ -76,6 +76,6 @@ void confirm_received(struct context *c, struct turn *t, const struct incoming *
 
 /* Completes confirmed commands, fails those that timed out, and sends the rows of the others where due. Returns the
  * time of the next call. */
-kith_time confirm_settle(struct context *c, struct turn *t);
+kith_time confirm_reconcile(struct context *c, struct turn *t);
 
 #endif

@@ -10,7 +10,7 @@
 
 void context_deinit(struct context *c)
 {
-    buf_deinit(&c->pool.open);
+    buf_deinit(&c->pool.open_generations);
     keys_wipe(&c->own_key, sizeof(c->own_key));
     rolebook_deinit(&c->rolebook);
     drains_deinit(&c->drains);
@@ -84,10 +84,10 @@ void context_on_row(struct context *c, struct turn *t, const struct row *row)
         on_halt_row(c, t, row);
         return;
     }
-    service_events_before(c, t, row);
+    service_events_before_row(c, t, row);
     catalog_apply_row(&c->catalog, t->state, row, t->now_us);
-    service_events_after(c, t);
-    if (c->exits.on && row->table == TABLE_ID_INSTANCE)
+    service_events_after_row(c, t);
+    if (c->exits.enabled && row->table == TABLE_ID_INSTANCE)
         record_exit(&c->exits, &c->catalog);
     if (c->catalog.last_row_irrelevant)
         return;
@@ -154,16 +154,16 @@ int context_delete(struct context *c, struct turn *t, enum table_id table, struc
     return result;
 }
 
-bool context_clocks_moved(struct context *c, const struct turn *t)
+bool context_detect_clock_jump(struct context *c, const struct turn *t)
 {
     kith_time wall_us = t->wall_us - t->now_us, boot_us = t->boot_us - t->now_us;
-    bool moved = wall_us > c->wall_ahead_us + CLOCK_STEP_MIN ||
-                 wall_us < c->wall_ahead_us - CLOCK_STEP_MIN ||
-                 boot_us > c->boot_ahead_us + CLOCK_STEP_MIN;
+    bool moved = wall_us > c->wall_offset_us + CLOCK_STEP_MIN ||
+                 wall_us < c->wall_offset_us - CLOCK_STEP_MIN ||
+                 boot_us > c->boot_offset_us + CLOCK_STEP_MIN;
 
     if (moved) {
-        c->wall_ahead_us = wall_us;
-        c->boot_ahead_us = boot_us;
+        c->wall_offset_us = wall_us;
+        c->boot_offset_us = boot_us;
     }
     return moved;
 }

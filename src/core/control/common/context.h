@@ -25,7 +25,7 @@ struct network;
  * again by its next run. */
 #define RECENT_EXITS_MAX 64u
 struct recent_exits {
-    bool on; /* Auto-remediation is enabled. */
+    bool enabled; /* Auto-remediation is enabled. */
     struct ulid node[RECENT_EXITS_MAX], instance[RECENT_EXITS_MAX];
     uint32_t count;
 };
@@ -48,23 +48,23 @@ struct context {
     struct resources capacity;
     struct resources allocatable; /* The most that instances may reserve: tally_allocatable(). */
     kith_time started_us;
-    int64_t started_ms; /* wall clock */
-    bool has_settled;   /* Control has reconciled at least once since the start. */
-    bool caught_up;     /* see control_caught_up() */
+    int64_t started_ms;  /* wall clock */
+    bool has_reconciled; /* Control has reconciled at least once since the start. */
+    bool caught_up;      /* see control_on_caught_up() */
     bool leaving;
     kith_time leaving_us; /* When `leaving` was set. */
     bool halting; /* The cluster is stopping: the halt row is newer than this daemon's start. */
     bool dirty;   /* Something changed since control last reconciled. */
     /* Like `dirty`, but also for changes that do not affect this host: see context_on_row(). */
     bool dirty_elsewhere;
-    bool keys_dirty; /* Only the consensus on KV keys needs to be reconciled. */
+    bool kv_dirty; /* Only the consensus on KV keys needs to be reconciled. */
     bool
         locals_steady; /* The local instances depend only on their own slots and services (host.h). */
-    kith_time deadline_us; /* Next deadline of all parts except the consensus on keys. */
-    kith_time keys_us;     /* Next deadline of the consensus on keys. */
-    kith_time wall_ahead_us, boot_ahead_us; /* Offsets from the monotonic clock. */
-    uint64_t transfers;   /* The last id of an effect that completes with EVENT_DATA_MOVED. */
-    struct drains drains; /* Hosts that are excluded from placement. */
+    kith_time deadline_us;    /* Next deadline of all parts except the consensus on keys. */
+    kith_time kv_deadline_us; /* Next deadline of the consensus on keys. */
+    kith_time wall_offset_us, boot_offset_us; /* Offsets from the monotonic clock. */
+    uint64_t last_transfer_id; /* The last id of an effect that completes with EVENT_DATA_MOVED. */
+    struct drains drains;      /* Hosts that are excluded from placement. */
     struct data_lock data_lock;
     struct pool_access pool;
     struct recent_exits exits;
@@ -93,6 +93,6 @@ int context_delete(struct context *c, struct turn *t, enum table_id table, struc
 void context_on_row(struct context *c, struct turn *t, const struct row *row);
 /* Whether the wall clock was stepped or the host was suspended since this last returned true. Deadlines based on
  * those clocks must then be recomputed. */
-bool context_clocks_moved(struct context *c, const struct turn *t);
+bool context_detect_clock_jump(struct context *c, const struct turn *t);
 
 #endif

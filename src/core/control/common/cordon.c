@@ -41,13 +41,13 @@ bool drains_set(struct drains *d, const struct ulid *node, bool on)
 
 /* ---- quarantined hosts ---- */
 
-void quarantines_deinit(struct quarantines *r)
+void quarantines_deinit(struct quarantines *q)
 {
-    mem_free(r->items);
-    *r = (struct quarantines){0};
+    mem_free(q->items);
+    *q = (struct quarantines){0};
 }
 
-void quarantines_on_row(struct quarantines *r, const struct state *state, struct bytes key)
+void quarantines_on_row(struct quarantines *q, const struct state *state, struct bytes key)
 {
     const struct bytes prefix = bytes_str(QUARANTINE_PREFIX);
     struct quarantine entry;
@@ -57,32 +57,32 @@ void quarantines_on_row(struct quarantines *r, const struct state *state, struct
         ulid_parse(&entry.node, bytes_of(key.data + prefix.len, key.len - prefix.len)) != 0)
         return;
     entry.until_ms = cordon_read_quarantine(state, key, &entry.lifted);
-    while (k < r->count && !ulid_equal(&r->items[k].node, &entry.node))
+    while (k < q->count && !ulid_equal(&q->items[k].node, &entry.node))
         k++;
-    if (k == r->count) {
+    if (k == q->count) {
         if (!entry.until_ms)
             return;
-        r->items = mem_grow(r->items, ++r->count, sizeof(*r->items));
+        q->items = mem_grow(q->items, ++q->count, sizeof(*q->items));
     }
-    r->items[k] = entry;
+    q->items[k] = entry;
     if (!entry.until_ms)
-        r->items[k] = r->items[--r->count];
+        q->items[k] = q->items[--q->count];
 }
 
-int64_t quarantines_lifted_ms(const struct quarantines *r, const struct ulid *node)
+int64_t quarantines_lifted_ms(const struct quarantines *q, const struct ulid *node)
 {
-    for (uint32_t k = 0; k < r->count; k++) {
-        if (ulid_equal(&r->items[k].node, node) && r->items[k].lifted)
-            return r->items[k].until_ms;
+    for (uint32_t k = 0; k < q->count; k++) {
+        if (ulid_equal(&q->items[k].node, node) && q->items[k].lifted)
+            return q->items[k].until_ms;
     }
     return 0;
 }
 
-bool quarantines_has(const struct quarantines *r, const struct ulid *node, int64_t now_ms)
+bool quarantines_has(const struct quarantines *q, const struct ulid *node, int64_t now_ms)
 {
-    for (uint32_t k = 0; k < r->count; k++) {
-        if (ulid_equal(&r->items[k].node, node))
-            return r->items[k].until_ms > now_ms;
+    for (uint32_t k = 0; k < q->count; k++) {
+        if (ulid_equal(&q->items[k].node, node))
+            return q->items[k].until_ms > now_ms;
     }
     return false;
 }

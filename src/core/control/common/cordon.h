@@ -25,8 +25,7 @@ bool drains_has(const struct drains *d, const struct ulid *node);
 
 /* Hosts with too many failures (healing/healing.h). They get new work only if no other host can take it. */
 
-#define QUARANTINE_LIFT_KEEP                                                                       \
-    KITH_HOUR /* How long a user's lifting of a quarantine is remembered. */
+#define QUARANTINE_LIFT_TTL KITH_HOUR /* How long a user's lifting of a quarantine is remembered. */
 
 struct quarantine {
     struct ulid node;
@@ -39,11 +38,11 @@ struct quarantines { /* A zeroed struct is valid and empty. */
     uint32_t count;
 };
 
-void quarantines_deinit(struct quarantines *r);
+void quarantines_deinit(struct quarantines *q);
 /* Handles a row that changed or was loaded at startup. Ignores keys that are not quarantine rows. */
-void quarantines_on_row(struct quarantines *r, const struct state *state, struct bytes key);
+void quarantines_on_row(struct quarantines *q, const struct state *state, struct bytes key);
 /* Returns when a user lifted the host's quarantine, or 0. */
-int64_t quarantines_lifted_ms(const struct quarantines *r, const struct ulid *node);
-bool quarantines_has(const struct quarantines *r, const struct ulid *node, int64_t now_ms);
+int64_t quarantines_lifted_ms(const struct quarantines *q, const struct ulid *node);
+bool quarantines_has(const struct quarantines *q, const struct ulid *node, int64_t now_ms);
 
 #endif

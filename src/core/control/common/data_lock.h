@@ -20,7 +20,7 @@ struct data_lock { /* A zeroed struct locks nothing. */
     uint32_t volumes_n;
     /* For a rollback: the data's label keeps the service from starting on an older copy. */
     bool labelled;
-    struct ulid set; /* Alternatively, locks all volumes of this copy set. */
+    struct ulid copy_set; /* Alternatively, locks all volumes of this copy set. */
 };
 
 #endif

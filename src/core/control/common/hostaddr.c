@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-void hostaddr_start(struct hostaddr *h, const struct event_start *start)
+void hostaddr_init(struct hostaddr *h, const struct event_start *start)
 {
     h->advertised = bytes_to_str(start->host);
     h->name = bytes_to_str(start->hostname);

@@ -16,7 +16,7 @@ struct hostaddr {
     uint32_t interfaces_n;
 };
 
-void hostaddr_start(struct hostaddr *h, const struct event_start *start);
+void hostaddr_init(struct hostaddr *h, const struct event_start *start);
 void hostaddr_deinit(struct hostaddr *h);
 
 /* Whether this host has the address. Loopback addresses always count, although `interfaces` omits them. */

@@ -7,7 +7,8 @@
 
 #define KEY_BYTES (2 * sizeof(struct ulid))
 
-static struct bytes key_of(uint8_t key[KEY_BYTES], const struct ulid *node, struct bytes reference)
+static struct bytes make_key(uint8_t key[KEY_BYTES], const struct ulid *node,
+                             struct bytes reference)
 {
     const uint64_t hashes[] = {hash64(reference), hash64_pair(reference, reference)};
 
@@ -24,7 +25,7 @@ static bool read_row(const struct turn *t, const struct ulid *node, struct bytes
     struct wire_error err;
     struct row row;
 
-    return state_get_into(t->state, TABLE_ID_IMAGE, key_of(key, node, reference), &row) &&
+    return state_get_into(t->state, TABLE_ID_IMAGE, make_key(key, node, reference), &row) &&
            image_row_decode(ret, arena_bytes(mem, row.value), mem, &err) == 0 &&
            bytes_equal(ret->reference, reference);
 }
@@ -34,7 +35,7 @@ bool image_rows_has(const struct state *state, const struct ulid *node, struct b
     uint8_t key[KEY_BYTES];
     struct row row;
 
-    return state_get_into(state, TABLE_ID_IMAGE, key_of(key, node, reference), &row);
+    return state_get_into(state, TABLE_ID_IMAGE, make_key(key, node, reference), &row);
 }
 
 bool image_rows_find(const struct catalog *c, const struct turn *t, struct bytes reference,
@@ -55,7 +56,8 @@ static int compare_keys(const void *a, const void *b)
 }
 
 /* Deletes this host's rows whose keys are not in `kept`, which is sorted. */
-static void delete_others(struct context *c, struct turn *t, const uint8_t *kept, size_t count)
+static void delete_unlisted_rows(struct context *c, struct turn *t, const uint8_t *kept,
+                                 size_t count)
 {
     struct bytes self = ulid_bytes(&c->self);
     struct buf gone = {0};
@@ -79,7 +81,7 @@ void image_rows_write(struct context *c, struct turn *t, const struct image_inve
 
     for (uint32_t k = 0; k < inventory->images_n; k++) {
         struct image_row image = inventory->images[k];
-        struct bytes key = key_of(keys + k * KEY_BYTES, &c->self, image.reference);
+        struct bytes key = make_key(keys + k * KEY_BYTES, &c->self, image.reference);
 
         do { /* Drop volumes until the row fits; they are only used for a warning. */
             buf_reset(&value);
@@ -89,7 +91,7 @@ void image_rows_write(struct context *c, struct turn *t, const struct image_inve
         (void)context_put(c, t, TABLE_ID_IMAGE, key, buf_bytes(&value), /* major= */ 0);
     }
     qsort(keys, inventory->images_n, KEY_BYTES, compare_keys);
-    delete_others(c, t, keys, inventory->images_n);
+    delete_unlisted_rows(c, t, keys, inventory->images_n);
     buf_deinit(&value);
     arena_deinit(&mem);
 }

@@ -7,9 +7,9 @@
 
 struct pool_access { /* A zeroed struct allows nothing. */
     /* Array of struct ulid: the generations of copy sets (catalog/copy_rows.h) that are mounted and linked. */
-    struct buf open;
+    struct buf open_generations;
     /* Expiry of the write lease, on the clock of turn.boot_us; 0 if this daemon has had none. */
-    kith_time until_us;
+    kith_time lease_until_us;
     uint64_t fence; /* The lease's fencing token. */
 };
 

@@ -27,7 +27,7 @@ void reply_to_origin(struct turn *t, uint64_t route, uint64_t correlation, bool 
     buf_deinit(&out);
 }
 
-void reply_bad(struct turn *t, const struct incoming *in, const struct wire_error *err)
+void reply_malformed(struct turn *t, const struct incoming *in, const struct wire_error *err)
 {
     turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err->field, err->why);
 }
@@ -57,10 +57,10 @@ void waiter_respond_stored(const struct waiter *w, struct turn *t, enum wire_kin
     struct incoming in = {.route = w->route,
                           .envelope = &(struct envelope){.correlation = w->correlation}};
 
-    turn_reply(t, &in, kind, payload, state_unstored(t->state));
+    turn_reply(t, &in, kind, payload, state_unstored_token(t->state));
 }
 
-void waiter_done(const struct waiter *w, struct turn *t, struct bytes text)
+void waiter_respond_done(const struct waiter *w, struct turn *t, struct bytes text)
 {
     struct buf payload = {0};
 

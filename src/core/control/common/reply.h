@@ -10,7 +10,7 @@ void reply_send(struct turn *t, const struct incoming *in, enum wire_kind kind,
 void reply_to_origin(struct turn *t, uint64_t route, uint64_t correlation, bool forwarded,
                      enum wire_kind kind, const struct buf *payload);
 /* Fails a request that cannot be decoded. */
-void reply_bad(struct turn *t, const struct incoming *in, const struct wire_error *err);
+void reply_malformed(struct turn *t, const struct incoming *in, const struct wire_error *err);
 
 /* ---- deferred responses ---- */
 
@@ -31,6 +31,6 @@ void waiter_respond(const struct waiter *w, struct turn *t, enum wire_kind kind,
 /* These two respond only after all writes so far are on disk. */
 void waiter_respond_stored(const struct waiter *w, struct turn *t, enum wire_kind kind,
                            struct bytes payload);
-void waiter_done(const struct waiter *w, struct turn *t, struct bytes text);
+void waiter_respond_done(const struct waiter *w, struct turn *t, struct bytes text);
 
 #endif

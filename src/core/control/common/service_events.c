@@ -14,11 +14,11 @@ static struct bytes service_name_of(const struct context *c, const struct ulid *
 
 static bool is_snapshot(const struct turn *t)
 {
-    return t->changed > SERVICE_EVENTS_BURST;
+    return t->changed_n > SERVICE_EVENTS_BURST;
 }
 
 /* Events such as instance-running, named after the wire enum. */
-static void service_events_instance(struct context *c, struct turn *t, const struct instance *now)
+static void report_instance_change(struct context *c, struct turn *t, const struct instance *now)
 {
     struct buf what = {0};
     struct arena mem = {0};
@@ -35,7 +35,7 @@ static void service_events_instance(struct context *c, struct turn *t, const str
     buf_deinit(&what);
 }
 
-static void service_events_placement(struct context *c, struct turn *t, const struct row *row)
+static void report_placement_change(struct context *c, struct turn *t, const struct row *row)
 {
     struct placement *p = row->flags & ROW_TOMBSTONE ? NULL : placement_new(row);
     struct ulid service;
@@ -44,7 +44,7 @@ static void service_events_placement(struct context *c, struct turn *t, const st
 
     if (!p)
         return;
-    (void)placement_key(row->key, &service, &slot);
+    (void)placement_key_parse(row->key, &service, &slot);
     const struct service *s = catalog_get(&c->catalog, &service);
     const struct placement *existing = s ? catalog_placement(s, &slot) : NULL;
 
@@ -68,13 +68,13 @@ static void service_events_placement(struct context *c, struct turn *t, const st
 
 static bool is_new_version(const struct service *was, const struct ulid *spec)
 {
-    struct ulid applied = service_applied(was);
+    struct ulid applied = service_applied_version(was);
 
     return !ulid_equal(&applied, spec);
 }
 
 /* The catalog reloads a whole service when any of its rows changes, so the service row is compared each time. */
-static void service_events_service(struct context *c, struct turn *t, struct bytes key)
+static void report_service_change(struct context *c, struct turn *t, struct bytes key)
 {
     struct service_row now;
     struct ulid id;
@@ -116,18 +116,18 @@ static bool is_failing(const struct instance *i)
     return failing;
 }
 
-void service_events_after(struct context *c, struct turn *t)
+void service_events_after_row(struct context *c, struct turn *t)
 {
     const struct instance *i = c->catalog.last_instance;
 
     if (!i || ((int)i->state == c->catalog.previous_state && !is_failing(i)) ||
         (c->catalog.previous_state == CATALOG_UNKNOWN && is_snapshot(t)))
         return;
-    service_events_instance(c, t, i);
+    report_instance_change(c, t, i);
 }
 
 /* Reports a rollback when the current version is marked bad. */
-static void service_events_version(struct context *c, struct turn *t, const struct row *row)
+static void report_rollback(struct context *c, struct turn *t, const struct row *row)
 {
     struct version_row decoded;
     struct arena mem = {0};
@@ -147,19 +147,19 @@ static void service_events_version(struct context *c, struct turn *t, const stru
     arena_deinit(&mem);
 }
 
-void service_events_before(struct context *c, struct turn *t, const struct row *row)
+void service_events_before_row(struct context *c, struct turn *t, const struct row *row)
 {
     switch (row->table) {
     case TABLE_ID_PLACEMENT:
-        service_events_placement(c, t, row);
+        report_placement_change(c, t, row);
         return;
     case TABLE_ID_SERVICE:
     case TABLE_ID_SPEC:
     case TABLE_ID_COUNT:
-        service_events_service(c, t, row->key);
+        report_service_change(c, t, row->key);
         return;
     case TABLE_ID_VERSION:
-        service_events_version(c, t, row);
+        report_rollback(c, t, row);
         return;
     default:
         return;

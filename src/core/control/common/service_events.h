@@ -12,8 +12,8 @@
 #define SERVICE_EVENTS_BURST 100u
 
 /* Call before the catalog applies the row, while it still has the previous value. */
-void service_events_before(struct context *c, struct turn *t, const struct row *row);
+void service_events_before_row(struct context *c, struct turn *t, const struct row *row);
 /* Call after the catalog has applied a row. Reports changes of instances, the most numerous rows. */
-void service_events_after(struct context *c, struct turn *t);
+void service_events_after_row(struct context *c, struct turn *t);
 
 #endif

@@ -51,17 +51,17 @@ enum zones_result zones_get(struct zones *z, struct turn *t, struct bytes name,
     *ret = zone->tz;
     if (zone->tz)
         return ZONES_KNOWN;
-    return zone->known ? ZONES_NONE : ZONES_PENDING;
+    return zone->read_done ? ZONES_NONE : ZONES_PENDING;
 }
 
-void zones_read(struct zones *z, struct turn *t, const struct event_zone_read *e)
+void zones_on_read(struct zones *z, struct turn *t, const struct event_zone_read *e)
 {
     struct zone *zone = find_zone(z, e->name);
     struct tz *tz = zone && e->data.len ? tz_new(e->data) : NULL;
 
     if (!zone)
         return;
-    if (!tz && !zone->known)
+    if (!tz && !zone->read_done)
         effect_log(
             t->out, LOG_WARN_,
             "this host has no time zone " BYTES_FMT
@@ -71,5 +71,5 @@ void zones_read(struct zones *z, struct turn *t, const struct event_zone_read *e
         tz_free(zone->tz);
         zone->tz = tz;
     }
-    zone->known = true;
+    zone->read_done = true;
 }

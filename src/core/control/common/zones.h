@@ -13,7 +13,7 @@
 struct zone {
     struct bytes name; /* owned */
     struct tz *tz;     /* NULL if not loaded yet, or if the zone does not exist. */
-    bool known;        /* A read has completed, successfully or not. */
+    bool read_done;    /* A read has completed, successfully or not. */
     kith_time requested_us;
 };
 
@@ -33,6 +33,6 @@ enum zones_result {
 /* *ret is valid for this turn. An empty name means UTC, for which *ret is NULL. */
 enum zones_result zones_get(struct zones *z, struct turn *t, struct bytes name,
                             const struct tz **ret);
-void zones_read(struct zones *z, struct turn *t, const struct event_zone_read *e);
+void zones_on_read(struct zones *z, struct turn *t, const struct event_zone_read *e);
 
 #endif

@@ -41,8 +41,8 @@ static struct check_ttl_entry *find_entry(const struct endpoint_set *ep, struct 
     return TREE_FIND(check_ttl_ids, (struct check_ttl_ids *)(uintptr_t)&ep->ttl.ids, &key);
 }
 
-static void set_time(struct endpoint_set *ep, struct context *c, struct check_ttl_entry *e,
-                     kith_time at_us)
+static void set_deadline(struct endpoint_set *ep, struct context *c, struct check_ttl_entry *e,
+                         kith_time at_us)
 {
     if (e->at_us != KITH_NEVER)
         TREE_REMOVE(check_ttl_times, &ep->ttl.times, e);
@@ -55,7 +55,7 @@ static void set_time(struct endpoint_set *ep, struct context *c, struct check_tt
 
 static void remove_entry(struct endpoint_set *ep, struct context *c, struct check_ttl_entry *e)
 {
-    set_time(ep, c, e, KITH_NEVER);
+    set_deadline(ep, c, e, KITH_NEVER);
     TREE_REMOVE(check_ttl_ids, &ep->ttl.ids, e);
     mem_free(e);
 }
@@ -73,16 +73,16 @@ static struct check_ttl_entry *add_entry(struct endpoint_set *ep, const struct u
     return e;
 }
 
-void check_ttl_deinit(struct check_ttl *r)
+void check_ttl_deinit(struct check_ttl *ttl)
 {
     struct check_ttl_entry *e, *next;
 
-    TREE_FOREACH_SAFE(e, check_ttl_ids, &r->ids, next)
+    TREE_FOREACH_SAFE(e, check_ttl_ids, &ttl->ids, next)
     {
-        TREE_REMOVE(check_ttl_ids, &r->ids, e);
+        TREE_REMOVE(check_ttl_ids, &ttl->ids, e);
         mem_free(e);
     }
-    *r = (struct check_ttl){0};
+    *ttl = (struct check_ttl){0};
 }
 
 /* ---- tracking registrations ---- */
@@ -107,7 +107,7 @@ static void start_timer(struct endpoint_set *ep, struct context *c, const struct
 {
     e->critical = check->health == ENDPOINT_HEALTH_CRITICAL;
     e->timeout_ms = e->critical ? check->reap_ms : check->ttl_ms;
-    set_time(ep, c, e, e->timeout_ms ? t->now_us + e->timeout_ms * KITH_MS : KITH_NEVER);
+    set_deadline(ep, c, e, e->timeout_ms ? t->now_us + e->timeout_ms * KITH_MS : KITH_NEVER);
 }
 
 static void update_entry(struct endpoint_set *ep, struct context *c, const struct turn *t,
@@ -189,7 +189,7 @@ static void mark_critical(struct endpoint_set *ep, struct context *c, struct tur
                 BYTES_ARG(display_name(row)), e->timeout_ms, BYTES_ARG(e->id));
     check->health = ENDPOINT_HEALTH_CRITICAL;
     check->output = bytes_str("TTL expired");
-    checklist_put(row, &list, mem);
+    checklist_store(row, &list, mem);
     (void)registrations_rewrite(ep, c, t, r, row);
 }
 
@@ -200,7 +200,7 @@ static void expire_entry(struct endpoint_set *ep, struct context *c, struct turn
     const struct registration *r = registrations_find(ep, c, &e->registration);
     struct arena mem = {0};
 
-    set_time(ep, c, e, t->now_us + e->timeout_ms * KITH_MS);
+    set_deadline(ep, c, e, t->now_us + e->timeout_ms * KITH_MS);
     if (r) {
         struct registration_row row = *registration_read(r, &mem);
 
@@ -212,7 +212,7 @@ static void expire_entry(struct endpoint_set *ep, struct context *c, struct turn
     arena_deinit(&mem);
 }
 
-kith_time check_ttl_settle(struct endpoint_set *ep, struct context *c, struct turn *t)
+kith_time check_ttl_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t)
 {
     struct check_ttl_entry *e;
 

@@ -26,7 +26,7 @@ struct check_ttl { /* A zeroed struct is valid and empty. */
     struct check_ttl_times times; /* The entries that have a deadline. */
 };
 
-void check_ttl_deinit(struct check_ttl *r);
+void check_ttl_deinit(struct check_ttl *ttl);
 
 /* Updates the timers after a local registration changed from `was` to `now`. Either may be NULL. Unchanged checks
  * keep their deadlines. */
@@ -40,6 +40,6 @@ void check_ttl_renew(struct endpoint_set *ep, struct context *c, const struct tu
 const struct ulid *check_ttl_find(const struct endpoint_set *ep, struct bytes id);
 
 /* Handles expired timers. Returns the next deadline. */
-kith_time check_ttl_settle(struct endpoint_set *ep, struct context *c, struct turn *t);
+kith_time check_ttl_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t);
 
 #endif

@@ -6,7 +6,7 @@
 
 struct bytes checklist_own_id(struct bytes name, struct arena *mem)
 {
-    return bytes_str(arena_printf(mem, CHECKLIST_OWN BYTES_FMT, BYTES_ARG(name)));
+    return bytes_str(arena_printf(mem, CHECKLIST_OWN_PREFIX BYTES_FMT, BYTES_ARG(name)));
 }
 
 /* ---- lists ---- */
@@ -59,7 +59,7 @@ void checklist_keep_results(struct checklist *list, const struct checklist *was,
 /* ---- rows ---- */
 
 /* Earlier versions stored the ID of a separately registered check in the row's meta. */
-static struct bytes named_in_meta(const struct registration_row *row)
+static struct bytes legacy_check_id(const struct registration_row *row)
 {
     for (uint32_t i = 0; i < row->meta_n; i++) {
         if (bytes_equal_str(row->meta[i].key, LOOKUP_META_CHECK))
@@ -70,7 +70,7 @@ static struct bytes named_in_meta(const struct registration_row *row)
 
 bool checklist_is_plain(const struct registration_row *row)
 {
-    return !row->checks_n && !named_in_meta(row).len;
+    return !row->checks_n && !legacy_check_id(row).len;
 }
 
 static bool has_implicit_check(const struct registration_row *row)
@@ -81,14 +81,14 @@ static bool has_implicit_check(const struct registration_row *row)
 struct checklist checklist_of(const struct registration_row *row, struct arena *mem)
 {
     struct checklist list = {.items = arena_array(mem, CHECKLIST_MAX, sizeof(*list.items))};
-    struct bytes named = named_in_meta(row);
+    struct bytes legacy_id = legacy_check_id(row);
 
     for (uint32_t i = 0; i < row->checks_n && i < CHECKLIST_MAX; i++)
         list.items[list.n++] = row->checks[i];
     if (list.n || !has_implicit_check(row))
         return list;
     list.items[list.n++] = (struct endpoint_check){
-        .id = named.len ? named : checklist_own_id(row->name, mem),
+        .id = legacy_id.len ? legacy_id : checklist_own_id(row->name, mem),
         .ttl_ms = row->keep ? row->ttl_ms : 0,
         .reap_ms = row->keep ? row->reap_ms : 0,
         .health = row->health,
@@ -98,7 +98,7 @@ struct checklist checklist_of(const struct registration_row *row, struct arena *
 }
 
 /* Returns the first check with the worst health, or NULL if the list is empty. */
-static const struct endpoint_check *worst_of(const struct checklist *list)
+static const struct endpoint_check *find_worst_check(const struct checklist *list)
 {
     const struct endpoint_check *worst = NULL;
 
@@ -122,7 +122,7 @@ static const struct endpoint_check *find_plain_check(const struct registration_r
                : NULL;
 }
 
-static void drop_meta(struct registration_row *row, struct arena *mem)
+static void drop_legacy_check_id(struct registration_row *row, struct arena *mem)
 {
     struct pair *meta = arena_array(mem, row->meta_n, sizeof(*meta));
     uint32_t n = 0;
@@ -135,9 +135,10 @@ static void drop_meta(struct registration_row *row, struct arena *mem)
     row->meta_n = n;
 }
 
-void checklist_put(struct registration_row *row, const struct checklist *list, struct arena *mem)
+void checklist_store(struct registration_row *row, const struct checklist *list, struct arena *mem)
 {
-    const struct endpoint_check *worst = worst_of(list), *plain = find_plain_check(row, list, mem);
+    const struct endpoint_check *worst = find_worst_check(list),
+                                *plain = find_plain_check(row, list, mem);
     bool timed = plain && (row->keep || plain->ttl_ms || plain->reap_ms);
 
     if (row->keep || timed) { /* Otherwise the TTL belongs to the registration itself. */
@@ -149,6 +150,6 @@ void checklist_put(struct registration_row *row, const struct checklist *list, s
     row->output = worst ? worst->output : (struct bytes){0};
     row->checks = list->items;
     row->checks_n = plain ? 0 : list->n;
-    if (named_in_meta(row).len)
-        drop_meta(row, mem);
+    if (legacy_check_id(row).len)
+        drop_legacy_check_id(row, mem);
 }

@@ -14,7 +14,7 @@
 #define CHECKLIST_MAX  ((uint32_t)REGISTRATION_ROW_CHECKS_MAX_ITEMS)
 #define CHECKLIST_FULL "a registration has up to 16 checks"
 /* This prefix and the registration's name form the ID of its own check, as in Consul. */
-#define CHECKLIST_OWN "service:"
+#define CHECKLIST_OWN_PREFIX "service:"
 
 /* A row with `keep` becomes critical, instead of being deleted, when its TTL expires. A check's `plan` tells this
  * host how to run the check itself. */
@@ -38,6 +38,6 @@ void checklist_remove(struct checklist *list, struct bytes id); /* Ignores an un
  * unless `all` is set. */
 void checklist_keep_results(struct checklist *list, const struct checklist *was, bool all);
 /* Replaces the row's checks. The row then points to the list's items. */
-void checklist_put(struct registration_row *row, const struct checklist *list, struct arena *mem);
+void checklist_store(struct registration_row *row, const struct checklist *list, struct arena *mem);
 
 #endif

@@ -17,9 +17,9 @@ struct checkrun_entry {
     TREE_ENTRY(checkrun_entry) by_id, by_time;
     /* The next run, or when the pending result counts as lost. KITH_NEVER if not in `times`. */
     kith_time at_us;
-    kith_time due_us; /* Scheduled time of the last run. */
+    kith_time last_due_us; /* Scheduled time of the last run. */
     kith_time written_us;
-    uint64_t number;                        /* Sequence number of the pending run, or 0. */
+    uint64_t run_id;                        /* Sequence number of the pending run, or 0. */
     uint32_t every_ms, successes, failures; /* The counts are of consecutive results. */
     bool alias;
     struct ulid registration;
@@ -50,8 +50,8 @@ static struct checkrun_entry *find_entry(const struct endpoint_set *ep, struct b
     return TREE_FIND(checkrun_ids, (struct checkrun_ids *)(uintptr_t)&ep->run.ids, &key);
 }
 
-static void set_time(struct endpoint_set *ep, struct context *c, struct checkrun_entry *e,
-                     kith_time at_us)
+static void set_deadline(struct endpoint_set *ep, struct context *c, struct checkrun_entry *e,
+                         kith_time at_us)
 {
     if (e->at_us != KITH_NEVER)
         TREE_REMOVE(checkrun_times, &ep->run.times, e);
@@ -64,7 +64,7 @@ static void set_time(struct endpoint_set *ep, struct context *c, struct checkrun
 
 static void remove_entry(struct endpoint_set *ep, struct context *c, struct checkrun_entry *e)
 {
-    set_time(ep, c, e, KITH_NEVER);
+    set_deadline(ep, c, e, KITH_NEVER);
     TREE_REMOVE(checkrun_ids, &ep->run.ids, e);
     ep->run.aliases -= e->alias;
     mem_free(e);
@@ -84,7 +84,7 @@ void checkrun_deinit(struct checkrun *r)
 
 /* ---- tracking registrations ---- */
 
-static const struct check_plan *plan_in(const struct registration_row *row, struct bytes id)
+static const struct check_plan *find_plan(const struct registration_row *row, struct bytes id)
 {
     for (uint32_t i = 0; row && i < row->checks_n; i++) {
         if (bytes_equal(row->checks[i].id, id))
@@ -113,11 +113,11 @@ static void add_entry(struct endpoint_set *ep, struct context *c, const struct t
     e->alias = check->plan->kind == RUN_KIND_ALIAS;
     e->at_us = KITH_NEVER;
     ep->run.aliases += e->alias;
-    if (!c->has_settled)
+    if (!c->has_reconciled)
         first_us += (kith_time)(hash64(e->id) % e->every_ms) * KITH_MS;
-    e->due_us = first_us - e->every_ms * KITH_MS;
+    e->last_due_us = first_us - e->every_ms * KITH_MS;
     TREE_INSERT(checkrun_ids, &ep->run.ids, e);
-    set_time(ep, c, e, first_us);
+    set_deadline(ep, c, e, first_us);
 }
 
 static bool same_plan(const struct check_plan *a, const struct check_plan *b)
@@ -142,7 +142,7 @@ static void update_entry(struct endpoint_set *ep, struct context *c, const struc
 {
     struct checkrun_entry *e = find_entry(ep, check->id);
 
-    if (e && same_plan(check->plan, plan_in(was, check->id)))
+    if (e && same_plan(check->plan, find_plan(was, check->id)))
         return;
     if (e)
         remove_entry(ep, c, e);
@@ -155,7 +155,7 @@ void checkrun_update(struct endpoint_set *ep, struct context *c, const struct tu
 {
     for (uint32_t i = 0; was && i < was->checks_n; i++) {
         struct checkrun_entry *e =
-            plan_in(now, was->checks[i].id) ? NULL : find_entry(ep, was->checks[i].id);
+            find_plan(now, was->checks[i].id) ? NULL : find_entry(ep, was->checks[i].id);
 
         if (e && ulid_equal(&e->registration, registration))
             remove_entry(ep, c, e);
@@ -183,8 +183,8 @@ static bool is_this_host(const struct context *c, struct bytes host)
            hostaddr_has(&c->host, host) || bytes_equal(host, name);
 }
 
-const char *checkrun_refusal(const struct endpoint_set *ep, const struct context *c,
-                             const struct check_plan *plan, struct bytes addr)
+const char *checkrun_validate_plan(const struct endpoint_set *ep, const struct context *c,
+                                   const struct check_plan *plan, struct bytes addr)
 {
     struct checktarget target;
     const char *why = NULL;
@@ -194,11 +194,12 @@ const char *checkrun_refusal(const struct endpoint_set *ep, const struct context
     if (plan->kind == RUN_KIND_SCRIPT && !plan->argv_n)
         return "a script needs the program and its arguments";
     if (plan->kind == RUN_KIND_SCRIPT)
-        return ep->run.scripts ? NULL
-                               : "checks that run programs need kithd --check-scripts at this host";
-    if (checktarget_read(&target, plan, &why))
+        return ep->run.allow_scripts
+                   ? NULL
+                   : "checks that run programs need kithd --check-scripts at this host";
+    if (checktarget_parse(&target, plan, &why))
         return why;
-    if (ep->run.other_hosts || is_this_host(c, target.host) ||
+    if (ep->run.allow_other_hosts || is_this_host(c, target.host) ||
         (bytes_equal(target.host, addr) && !checktarget_is_link_local(target.host)))
         return NULL;
     return "a check must target the service's own host; other targets need kithd --check-other-hosts on this host";
@@ -233,7 +234,7 @@ static void write_result(struct endpoint_set *ep, struct context *c, struct turn
         e->written_us = t->now_us;
         check->health = health;
         check->output = output;
-        checklist_put(&row, &list, &mem);
+        checklist_store(&row, &list, &mem);
         (void)registrations_rewrite(ep, c, t, r, &row);
     }
     arena_deinit(&mem);
@@ -261,9 +262,9 @@ static void count_result(struct endpoint_set *ep, struct context *c, struct turn
 }
 
 /* Returns the time of the next run. Missed runs are skipped. */
-static kith_time next_time(const struct checkrun_entry *e, kith_time now_us)
+static kith_time next_run_us(const struct checkrun_entry *e, kith_time now_us)
 {
-    kith_time next_us = e->due_us + e->every_ms * KITH_MS;
+    kith_time next_us = e->last_due_us + e->every_ms * KITH_MS;
 
     return next_us > now_us ? next_us : now_us;
 }
@@ -283,10 +284,10 @@ bool checkrun_on_result(struct endpoint_set *ep, struct context *c, struct turn 
     for (uint32_t i = 0; i < row->checks_n; i++) {
         struct checkrun_entry *e = row->checks[i].plan ? find_entry(ep, row->checks[i].id) : NULL;
 
-        if (!e || !e->number || e->number != result->number)
+        if (!e || !e->run_id || e->run_id != result->number)
             continue;
-        e->number = 0;
-        set_time(ep, c, e, next_time(e, t->now_us));
+        e->run_id = 0;
+        set_deadline(ep, c, e, next_run_us(e, t->now_us));
         count_result(ep, c, t, e, row->checks[i].plan, result);
         break;
     }
@@ -340,7 +341,7 @@ static void schedule_aliases(struct endpoint_set *ep, struct context *c)
     ep->run.aliases_dirty = false;
     TREE_FOREACH (e, checkrun_ids, &ep->run.ids) {
         if (e->alias)
-            set_time(ep, c, e, 0);
+            set_deadline(ep, c, e, 0);
     }
 }
 
@@ -350,26 +351,26 @@ static void start_check(struct endpoint_set *ep, struct context *c, struct turn 
                         struct checkrun_entry *e, const struct registration_row *row,
                         const struct check_plan *plan)
 {
-    const char *why = checkrun_refusal(ep, c, plan, row->addr);
+    const char *why = checkrun_validate_plan(ep, c, plan, row->addr);
     kith_time timeout_us = plan->timeout_ms ? plan->timeout_ms * KITH_MS : CHECKRUN_TIMEOUT;
 
     /* Host checks use the node id, because lost.h uses the zero id. */
     bool host = ulid_is_zero(&e->registration);
 
-    e->due_us = e->at_us;
+    e->last_due_us = e->at_us;
     if (why) { /* The daemon was restarted with stricter flags. */
-        set_time(ep, c, e, next_time(e, t->now_us));
+        set_deadline(ep, c, e, next_run_us(e, t->now_us));
         write_result(ep, c, t, e, ENDPOINT_HEALTH_CRITICAL, bytes_str(why));
         return;
     }
-    e->number = ++ep->run.last;
-    set_time(ep, c, e, t->now_us + timeout_us + CHECKRUN_LOST);
+    e->run_id = ++ep->run.last_run_id;
+    set_deadline(ep, c, e, t->now_us + timeout_us + CHECKRUN_RESULT_GRACE);
     effects_add(t->out, &(struct effect){
                             .kind = EFFECT_CHECK,
                             .check = {.instance = host ? c->self : e->registration,
-                                      .number = e->number,
+                                      .number = e->run_id,
                                       .plan = plan,
-                                      .elsewhere = ep->run.other_hosts,
+                                      .elsewhere = ep->run.allow_other_hosts,
                                       .timeout_ms = (uint32_t)(timeout_us / KITH_MS)},
                         });
 }
@@ -380,19 +381,19 @@ static void on_timer(struct endpoint_set *ep, struct context *c, struct turn *t,
     const struct registration *r = registrations_find(ep, c, &e->registration);
     struct arena mem = {0};
     const struct registration_row *row = r ? registration_read(r, &mem) : NULL;
-    const struct check_plan *plan = plan_in(row, e->id);
+    const struct check_plan *plan = find_plan(row, e->id);
     const char *text;
 
     if (!row || !plan) {
-        set_time(ep, c, e, KITH_NEVER);
+        set_deadline(ep, c, e, KITH_NEVER);
     } else if (e->alias) {
-        set_time(ep, c, e, KITH_NEVER);
+        set_deadline(ep, c, e, KITH_NEVER);
         enum endpoint_health health = alias_health(ep, c, t, plan, &text);
 
         write_result(ep, c, t, e, health, bytes_str(text));
-    } else if (e->number) { /* The result was lost. */
-        e->number = 0;
-        set_time(ep, c, e, next_time(e, t->now_us));
+    } else if (e->run_id) { /* The result was lost. */
+        e->run_id = 0;
+        set_deadline(ep, c, e, next_run_us(e, t->now_us));
         count_result(ep, c, t, e, plan, &(struct event_checked){.text = bytes_str("no response")});
     } else {
         start_check(ep, c, t, e, row, plan);
@@ -400,7 +401,7 @@ static void on_timer(struct endpoint_set *ep, struct context *c, struct turn *t,
     arena_deinit(&mem);
 }
 
-kith_time checkrun_settle(struct endpoint_set *ep, struct context *c, struct turn *t)
+kith_time checkrun_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t)
 {
     struct checkrun_entry *e;
 

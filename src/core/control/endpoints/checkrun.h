@@ -26,7 +26,8 @@
 #define CHECKRUN_TIMEOUT         (10 * KITH_SEC)
 #define CHECKRUN_OUTPUT_SYNC     (5 * KITH_MIN)
 #define CHECKRUN_INTERVAL_MIN_MS 1000u
-#define CHECKRUN_LOST            (5 * KITH_SEC) /* After the timeout plus this, the result counts as lost. */
+#define CHECKRUN_RESULT_GRACE                                                                      \
+    (5 * KITH_SEC) /* After the timeout plus this, the result counts as lost. */
 
 /* A registration is an endpoint that a client registered with this host. A check's plan is its definition: kind,
  * target, interval and thresholds. */
@@ -40,17 +41,17 @@ TREE_HEAD(checkrun_times, checkrun_entry);
 struct checkrun { /* A zeroed struct is valid and empty. */
     struct checkrun_ids ids;
     struct checkrun_times times;
-    uint64_t last;      /* Sequence number of the last run. */
-    uint32_t aliases;   /* Number of alias checks. */
-    bool aliases_dirty; /* The target of an alias may have changed. */
-    bool scripts, other_hosts;
+    uint64_t last_run_id; /* Sequence number of the last run. */
+    uint32_t aliases;     /* Number of alias checks. */
+    bool aliases_dirty;   /* The target of an alias may have changed. */
+    bool allow_scripts, allow_other_hosts;
 };
 
 void checkrun_deinit(struct checkrun *r);
 
 /* Returns why this host refuses to run the check for a registration at `addr`, or NULL. */
-const char *checkrun_refusal(const struct endpoint_set *ep, const struct context *c,
-                             const struct check_plan *plan, struct bytes addr);
+const char *checkrun_validate_plan(const struct endpoint_set *ep, const struct context *c,
+                                   const struct check_plan *plan, struct bytes addr);
 
 /* Updates the schedule after a local registration changed from `was` to `now`. Either may be NULL. Unchanged checks
  * keep their schedule. */
@@ -63,6 +64,6 @@ void checkrun_touch_aliases(struct endpoint_set *ep, struct context *c);
 bool checkrun_on_result(struct endpoint_set *ep, struct context *c, struct turn *t,
                         const struct event_checked *e);
 /* Starts the checks that are due. Returns the next deadline. */
-kith_time checkrun_settle(struct endpoint_set *ep, struct context *c, struct turn *t);
+kith_time checkrun_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t);
 
 #endif

@@ -14,7 +14,7 @@ static uint8_t to_lower(uint8_t b)
     return b >= 'A' && b <= 'Z' ? b + ('a' - 'A') : b;
 }
 
-static bool is_letter(uint8_t b, uint8_t last)
+static bool is_letter_up_to(uint8_t b, uint8_t last)
 {
     return to_lower(b) >= 'a' && to_lower(b) <= last;
 }
@@ -43,8 +43,9 @@ static bool is_host(struct bytes host, bool brackets)
 {
     for (size_t i = 0; i < host.len; i++) {
         uint8_t b = host.data[i];
-        bool good = ascii_is_digit(b) || (brackets ? is_letter(b, 'f') || is_one_of(b, ":.")
-                                                   : is_letter(b, 'z') || is_one_of(b, "-._"));
+        bool good =
+            ascii_is_digit(b) || (brackets ? is_letter_up_to(b, 'f') || is_one_of(b, ":.")
+                                           : is_letter_up_to(b, 'z') || is_one_of(b, "-._"));
 
         if (!good)
             return false;
@@ -100,7 +101,7 @@ static bool has_only_safe_chars(struct bytes text)
     return true;
 }
 
-int checktarget_read(struct checktarget *ret, const struct check_plan *plan, const char **why)
+int checktarget_parse(struct checktarget *ret, const struct check_plan *plan, const char **why)
 {
     struct bytes text = plan->target;
     size_t scheme = 0;

@@ -13,7 +13,7 @@ struct checktarget {
 };
 
 /* Returns 0, or 1 with the expected format in *why. The result points into the plan. */
-int checktarget_read(struct checktarget *ret, const struct check_plan *plan, const char **why);
+int checktarget_parse(struct checktarget *ret, const struct check_plan *plan, const char **why);
 
 bool checktarget_is_loopback(struct bytes host); /* Includes "localhost". */
 /* A link-local address differs in meaning between hosts, and may be a metadata service with secrets. It never counts

@@ -34,7 +34,7 @@ static int compare_rtt(const void *a, const void *b)
     return bytes_compare(x->name, y->name);
 }
 
-static bool is_known(const struct failover *f, const struct failover_peer *peer)
+static bool is_peer_unchanged(const struct failover *f, const struct failover_peer *peer)
 {
     for (uint32_t i = 0; i < f->peers_n; i++) {
         if (bytes_equal(f->peers[i].name, peer->name))
@@ -47,7 +47,7 @@ void failover_set_peers(struct failover *f, const struct failover_peer *list, ui
 {
     uint32_t known = 0;
 
-    while (known < n && is_known(f, &list[known]))
+    while (known < n && is_peer_unchanged(f, &list[known]))
         known++;
     if (known == n && n == f->peers_n)
         return;
@@ -85,13 +85,13 @@ static const struct service_spec *spec_of(const struct context *c, struct bytes 
  * settings. */
 static void load_services(struct failover *f, const struct context *c)
 {
-    struct failover now = {0};
+    struct failover next = {0};
     struct service *s;
     uint32_t capacity = 0;
 
     SERVICES_FOREACH(s, &c->catalog)
     capacity++;
-    now.items = arena_array(&now.mem, capacity, sizeof(*now.items));
+    next.items = arena_array(&next.mem, capacity, sizeof(*next.items));
     SERVICES_FOREACH(s, &c->catalog)
     {
         const struct service_spec *spec = service_spec(&c->catalog, s);
@@ -99,16 +99,16 @@ static void load_services(struct failover *f, const struct context *c)
 
         if (!spec || !spec->abroad.failover_n || !service_exists(&c->catalog, s))
             continue;
-        struct failover_service *item = &now.items[now.count++];
+        struct failover_service *item = &next.items[next.count++];
 
         if (was)
             *item = *was;
-        item->name = arena_bytes(&now.mem, spec->name);
+        item->name = arena_bytes(&next.mem, spec->name);
     }
     arena_deinit(&f->mem);
-    f->mem = now.mem;
-    f->items = now.items;
-    f->count = now.count;
+    f->mem = next.mem;
+    f->items = next.items;
+    f->count = next.count;
     f->loaded = true;
 }
 
@@ -121,7 +121,7 @@ static bool has_healthy_endpoint(const struct endpoint_set *ep, const struct con
     struct registrations_walk registered = registrations_of(ep, c, name);
     const struct registration *r;
     struct arena mem = {0};
-    bool healthy = s && service_healthy(&c->catalog, s) > 0;
+    bool healthy = s && service_count_healthy(&c->catalog, s) > 0;
 
     while (!healthy && (r = registrations_next(&registered)) != NULL)
         healthy = registration_read(r, &mem)->health != ENDPOINT_HEALTH_CRITICAL;
@@ -140,8 +140,8 @@ static uint32_t free_cpu_percent(const struct context *c, const struct turn *t, 
     if (!s)
         return 100;
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (!instance_healthy(&c->catalog, i) ||
-            !loads_host(t->loads, instance_node(i), t->now_us, &load))
+        if (!instance_is_healthy(&c->catalog, i) ||
+            !loads_get_host(t->loads, instance_node(i), t->now_us, &load))
             continue;
         hosts++;
         busy += load.value >> 8;
@@ -189,14 +189,15 @@ static kith_time update_state(const struct endpoint_set *ep, const struct contex
     }
     uint32_t free = free_cpu_percent(c, t, item->name);
 
-    if (!item->busy && has_held_for(item, free < FAILOVER_FULL, t->now_us, FAILOVER_FULL_FOR))
+    if (!item->busy && has_held_for(item, free < FAILOVER_BUSY_PCT, t->now_us, FAILOVER_BUSY_TIME))
         item->busy = true;
-    else if (item->busy && has_held_for(item, free >= FAILOVER_CALM, t->now_us, FAILOVER_CALM_FOR))
+    else if (item->busy &&
+             has_held_for(item, free >= FAILOVER_RECOVER_PCT, t->now_us, FAILOVER_RECOVER_TIME))
         item->busy = false;
     return t->now_us + FAILOVER_INTERVAL;
 }
 
-kith_time failover_settle(struct endpoint_set *ep, struct context *c, const struct turn *t)
+kith_time failover_reconcile(struct endpoint_set *ep, struct context *c, const struct turn *t)
 {
     struct failover *f = &ep->failover;
     kith_time at_us = KITH_NEVER;
@@ -210,7 +211,7 @@ kith_time failover_settle(struct endpoint_set *ep, struct context *c, const stru
 
         at_us = kith_time_min(at_us, update_state(ep, c, t, &f->items[i]));
         if (was.down != f->items[i].down || was.busy != f->items[i].busy || f->peers_changed)
-            lookup_changes_service(&ep->lookups.changes, was.name);
+            lookup_changes_add_name(&ep->lookups.changes, was.name);
     }
     f->peers_changed = false;
     return at_us;
@@ -230,7 +231,8 @@ static bool can_serve(const struct turn *t, const struct failover_peer *peer, ui
 {
     struct lookup_service s = {.name = name};
 
-    return (!min_free || peer->free > min_free) && remotes_fill(t, &s, mem) && s.endpoints_n > 0;
+    return (!min_free || peer->free > min_free) && remotes_fill_lookup(t, &s, mem) &&
+           s.endpoints_n > 0;
 }
 
 static const struct failover_peer *choose_cluster(const struct failover *f, const struct turn *t,
@@ -252,8 +254,8 @@ static const struct failover_peer *choose_cluster(const struct failover *f, cons
     return NULL;
 }
 
-struct bytes failover_first(const struct endpoint_set *ep, const struct turn *t,
-                            const struct service_spec *spec, struct arena *mem)
+struct bytes failover_first_target(const struct endpoint_set *ep, const struct turn *t,
+                                   const struct service_spec *spec, struct arena *mem)
 {
     const struct failover_peer *peer =
         choose_cluster(&ep->failover, t, spec, /* min_free= */ 0, mem);
@@ -267,7 +269,7 @@ struct bytes failover_replacement(const struct endpoint_set *ep, const struct co
     const struct failover_service *item = find_service(&ep->failover, service);
     const struct service_spec *spec = item && item->down ? spec_of(c, service) : NULL;
 
-    return spec ? failover_first(ep, t, spec, mem) : (struct bytes){0};
+    return spec ? failover_first_target(ep, t, spec, mem) : (struct bytes){0};
 }
 
 struct bytes failover_overflow(const struct endpoint_set *ep, const struct context *c,
@@ -298,8 +300,8 @@ static void append_remote(struct lookup_service *ret, const struct lookup_servic
     ret->endpoints_n = n;
 }
 
-void failover_fill(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
-                   struct lookup_service *ret, struct arena *mem)
+void failover_fill_lookup(const struct endpoint_set *ep, const struct context *c,
+                          const struct turn *t, struct lookup_service *ret, struct arena *mem)
 {
     const struct failover_service *item = find_service(&ep->failover, ret->name);
     const struct service_spec *spec =
@@ -312,7 +314,7 @@ void failover_fill(const struct endpoint_set *ep, const struct context *c, const
         return;
     struct lookup_service other = {.name = remote_name(ret->name, peer->name, mem)};
 
-    (void)remotes_fill(t, &other, mem);
+    (void)remotes_fill_lookup(t, &other, mem);
     if (min_free) {
         append_remote(ret, &other, peer->free - 1, mem);
         return;

@@ -7,24 +7,24 @@
  * Down: no local endpoint is healthy, or the service is stopped. The endpoints of the first cluster in the list that
  * has any replace the local ones, until a local endpoint has been healthy for FAILOVER_FAILBACK.
  *
- * Busy (with `when: busy`): the hosts of the local endpoints have had less than FAILOVER_FULL percent of their CPU free
- * for FAILOVER_FULL_FOR. The endpoints of the first cluster with FAILOVER_REMOTE_FREE percent free are added, each with
- * half of that cluster's free percentage as its weight, until the local hosts have had FAILOVER_CALM percent free for
- * FAILOVER_CALM_FOR.
+ * Busy (with `when: busy`): the hosts of the local endpoints have had less than FAILOVER_BUSY_PCT percent of their CPU
+ * free for FAILOVER_BUSY_TIME. The endpoints of the first cluster with FAILOVER_REMOTE_FREE percent free are added,
+ * each with half of that cluster's free percentage as its weight, until the local hosts have had FAILOVER_RECOVER_PCT
+ * percent free for FAILOVER_RECOVER_TIME.
  *
  * Imported endpoints are never exported again (core/control/federation/exports.h), so they cannot form a cycle.
  */
 #include "core/wire/effect.h"
 #include "lib/base/arena.h"
 
-#define FAILOVER_FAILBACK    (5 * KITH_SEC)
-#define FAILOVER_FULL        10u
-#define FAILOVER_FULL_FOR    (10 * KITH_SEC)
-#define FAILOVER_CALM        25u
-#define FAILOVER_CALM_FOR    (30 * KITH_SEC)
-#define FAILOVER_REMOTE_FREE 20u
-#define FAILOVER_INTERVAL    (1 * KITH_SEC) /* Between checks of the CPU load. */
-#define FAILOVER_NEAR        "near" /* In the list, stands for all clusters, nearest first. */
+#define FAILOVER_FAILBACK     (5 * KITH_SEC)
+#define FAILOVER_BUSY_PCT     10u
+#define FAILOVER_BUSY_TIME    (10 * KITH_SEC)
+#define FAILOVER_RECOVER_PCT  25u
+#define FAILOVER_RECOVER_TIME (30 * KITH_SEC)
+#define FAILOVER_REMOTE_FREE  20u
+#define FAILOVER_INTERVAL     (1 * KITH_SEC) /* Between checks of the CPU load. */
+#define FAILOVER_NEAR         "near" /* In the list, stands for all clusters, nearest first. */
 
 struct context;
 struct endpoint_set;
@@ -53,7 +53,7 @@ void failover_deinit(struct failover *f);
 /* Sets the list of remote clusters, which may be in any order. */
 void failover_set_peers(struct failover *f, const struct failover_peer *list, uint32_t n);
 /* Updates which services are down or busy. Returns the time of the next call. */
-kith_time failover_settle(struct endpoint_set *ep, struct context *c, const struct turn *t);
+kith_time failover_reconcile(struct endpoint_set *ep, struct context *c, const struct turn *t);
 
 /* Returns the SERVICE@CLUSTER that replaces a service that is down, in mem; empty if there is none. */
 struct bytes failover_replacement(const struct endpoint_set *ep, const struct context *c,
@@ -62,10 +62,10 @@ struct bytes failover_replacement(const struct endpoint_set *ep, const struct co
 struct bytes failover_overflow(const struct endpoint_set *ep, const struct context *c,
                                const struct turn *t, struct bytes service, struct arena *mem);
 /* Returns what failover_replacement() would if the service were down. */
-struct bytes failover_first(const struct endpoint_set *ep, const struct turn *t,
-                            const struct service_spec *spec, struct arena *mem);
+struct bytes failover_first_target(const struct endpoint_set *ep, const struct turn *t,
+                                   const struct service_spec *spec, struct arena *mem);
 /* Replaces the endpoints in *ret with the remote ones if the service is down, or adds those if it is busy. */
-void failover_fill(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
-                   struct lookup_service *ret, struct arena *mem);
+void failover_fill_lookup(const struct endpoint_set *ep, const struct context *c,
+                          const struct turn *t, struct lookup_service *ret, struct arena *mem);
 
 #endif

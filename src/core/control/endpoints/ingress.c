@@ -10,7 +10,7 @@
 
 /* ---- settings ---- */
 
-struct ingress_settings ingress_stored(const struct state *state, struct arena *mem)
+struct ingress_settings ingress_stored_settings(const struct state *state, struct arena *mem)
 {
     const struct row *row = state_get(state, TABLE_ID_CLUSTER, bytes_str(INGRESS_KEY));
     struct ingress_settings s;
@@ -26,9 +26,9 @@ static bool is_manual(const struct state *state)
     return state_get(state, TABLE_ID_CLUSTER, bytes_str(INGRESS_MANUAL)) != NULL;
 }
 
-struct ingress_settings ingress_effective(const struct state *state, struct arena *mem)
+struct ingress_settings ingress_effective_settings(const struct state *state, struct arena *mem)
 {
-    struct ingress_settings s = ingress_stored(state, mem);
+    struct ingress_settings s = ingress_stored_settings(state, mem);
 
     if (!s.hosts_n) {
         struct bytes *hosts = arena_alloc(mem, sizeof(*hosts));
@@ -67,8 +67,8 @@ static struct bytes problem_key(const struct ulid *node, struct arena *mem)
     return bytes_str(arena_printf(mem, INGRESS_PROBLEM "%s", ulid_text(node).s));
 }
 
-struct bytes ingress_problem(const struct state *state, const struct member *host,
-                             struct arena *mem)
+struct bytes ingress_read_problem(const struct state *state, const struct member *host,
+                                  struct arena *mem)
 {
     const struct row *row = state_get(state, TABLE_ID_CLUSTER, problem_key(&host->id, mem));
     struct ingress_note note;
@@ -86,7 +86,7 @@ static void put_note(struct context *c, struct turn *t, struct bytes key, struct
     struct buf value = {0};
 
     /* Older versions expect only one key in this table. */
-    if (members_feature(c->catalog.members) < FEATURE_BRIDGES)
+    if (members_feature_level(c->catalog.members) < FEATURE_BRIDGES)
         return;
     ingress_note_encode(&value, &(struct ingress_note){.text = text});
     (void)context_put(c, t, TABLE_ID_CLUSTER, key, buf_bytes(&value), /* major= */ 0);
@@ -106,7 +106,7 @@ static void report_problem(struct context *c, struct turn *t, struct bytes probl
 
 /* ---- this host ---- */
 
-static bool has_names(const struct context *c)
+static bool has_ingress_names(const struct context *c)
 {
     const struct service *s;
 
@@ -118,10 +118,10 @@ static bool has_names(const struct context *c)
     return false;
 }
 
-void ingress_start(struct ingress *in, const struct context *c, bool flags)
+void ingress_start(struct ingress *in, const struct context *c, bool has_flag)
 {
-    in->flags = flags;
-    in->manual = flags || (in->upgraded && has_names(c));
+    in->has_flag = has_flag;
+    in->manual = has_flag || (in->upgraded && has_ingress_names(c));
 }
 
 /* Whether more members are dead than alive. Exactly half is not enough: of two hosts, the survivor has to stay in
@@ -132,13 +132,14 @@ static bool is_partitioned(const struct members *members)
 
     for (const struct member *m = members_first(members); m; m = members_next(members, m))
         dead += m->state == MEMBER_STATE_DEAD && m->row && !m->forgotten && !m->restarting;
-    return dead > members_alive(members);
+    return dead > members_alive_count(members);
 }
 
 static bool is_healthy(const struct endpoint_set *ep, const struct context *c)
 {
     return !c->leaving && !c->halting && !drains_has(&c->drains, &c->self) &&
-           !maintenance_of(ep, &c->self, &(struct ulid){0}) && !is_partitioned(c->catalog.members);
+           !maintenance_find_reason(ep, &c->self, &(struct ulid){0}) &&
+           !is_partitioned(c->catalog.members);
 }
 
 static void send_effect(struct ingress *in, struct turn *t, const struct effect_ingress *e)
@@ -161,23 +162,23 @@ void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c
 {
     const struct members *members = c->catalog.members;
     bool meshed = mesh_addresses_next(c->mesh, (struct bytes){0}).len > 0;
-    bool named = meshed && has_names(c), listened = ep->lookups.ingress;
+    bool has_routes = meshed && has_ingress_names(c), was_listening = ep->lookups.ingress;
     struct arena mem = {0};
 
     if (in->manual && !is_manual(t->state) &&
-        (named || voters_stage(&c->catalog) == FIRST_START_OVER))
+        (has_routes || voters_start_stage(&c->catalog) == FIRST_START_OVER))
         put_note(c, t, bytes_str(INGRESS_MANUAL), (struct bytes){0});
-    if (!named && !listened)
+    if (!has_routes && !was_listening)
         return;
-    struct ingress_settings s = ingress_effective(t->state, &mem);
+    struct ingress_settings s = ingress_effective_settings(t->state, &mem);
     /* A host of an earlier release may have --ingress but cannot write the row, so the default does not apply yet.
      * Ports that are already open stay open when such a host returns. */
-    bool decided = listened || members_feature(members) >= FEATURE_INGRESS ||
-                   ingress_stored(t->state, &mem).hosts_n;
+    bool decided = was_listening || members_feature_level(members) >= FEATURE_INGRESS ||
+                   ingress_stored_settings(t->state, &mem).hosts_n;
     struct bytes bind = bytes_str(c->host.bind);
     struct effect_ingress e = {
-        .listens = named &&
-                   (in->flags || (decided && ingress_selects(&s, members_get(members, &c->self)))),
+        .listens = has_routes && (in->has_flag ||
+                                  (decided && ingress_selects(&s, members_get(members, &c->self)))),
         /* Binding a specific loopback address lets several daemons share one machine. */
         .address = ipaddr_scope(bind) == IPADDR_LOOPBACK ? bind : (struct bytes){0},
         .http_port = s.http_port,
@@ -188,7 +189,7 @@ void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c
     };
 
     ep->lookups.ingress = e.listens;
-    if (e.listens || listened)
+    if (e.listens || was_listening)
         send_effect(in, t, &e);
     report_problem(c, t, e.listens ? problem : (struct bytes){0}, &mem);
     arena_deinit(&mem);

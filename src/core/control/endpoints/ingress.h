@@ -23,24 +23,24 @@ struct endpoint_set;
 
 struct ingress {   /* A zeroed struct is valid. */
     bool upgraded; /* the previous run of this host had a release without the setting */
-    bool flags;    /* The daemon was started with --ingress. */
+    bool has_flag; /* The daemon was started with --ingress. */
     bool manual;   /* This host must write INGRESS_MANUAL. */
     uint64_t sent_hash;
     kith_time sent_us;
 };
 
 /* Call after the stored rows are loaded. */
-void ingress_start(struct ingress *in, const struct context *c, bool flags);
+void ingress_start(struct ingress *in, const struct context *c, bool has_flag);
 /* Call once a second. `problem` is why a port cannot be opened here, or empty. Sets lookups.ingress. */
 void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
                   struct bytes problem);
 
 /* Return the settings as stored, and with defaults filled in, respectively. Allocated in mem. */
-struct ingress_settings ingress_stored(const struct state *state, struct arena *mem);
-struct ingress_settings ingress_effective(const struct state *state, struct arena *mem);
+struct ingress_settings ingress_stored_settings(const struct state *state, struct arena *mem);
+struct ingress_settings ingress_effective_settings(const struct state *state, struct arena *mem);
 bool ingress_selects(const struct ingress_settings *s, const struct member *host);
 /* Returns the problem that keeps a live host from listening, in mem; empty if it reports none. */
-struct bytes ingress_problem(const struct state *state, const struct member *host,
-                             struct arena *mem);
+struct bytes ingress_read_problem(const struct state *state, const struct member *host,
+                                  struct arena *mem);
 
 #endif

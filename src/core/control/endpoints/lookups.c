@@ -20,14 +20,14 @@ void lookups_deinit(struct lookups *l)
 
 uint64_t lookups_barrier(struct lookups *l, const struct incoming *in)
 {
-    if (!l->changes.on || !(in->envelope->flags & FRAME_READS))
+    if (!l->changes.enabled || !(in->envelope->flags & FRAME_READS_LOOKUPS))
         return 0;
     l->awaited = true;
-    return l->number + 1;
+    return l->barrier + 1;
 }
 
-void lookups_begin(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                   kith_time at_us)
+void lookups_schedule_full(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                           kith_time at_us)
 {
     struct lookups *l = &ep->lookups;
     const struct member *m;
@@ -35,15 +35,15 @@ void lookups_begin(struct endpoint_set *ep, struct context *c, const struct turn
 
     l->reset = true;
     l->complete = false;
-    l->after_us = at_us;
+    l->next_publish_us = at_us;
     NAMES_FOREACH(n, &c->catalog)
-    lookup_changes_service(&l->changes, content_key(n));
+    lookup_changes_add_name(&l->changes, content_key(n));
     queries_touch_all(&l->changes, t);
     flag_rows_touch_all(&l->changes, t->state);
     remotes_touch_all(&l->changes, t);
     registrations_touch_all(ep);
     for (m = members_first(c->catalog.members); m; m = members_next(c->catalog.members, m))
-        lookup_changes_member(&l->changes, &m->id);
+        lookup_changes_add_member(&l->changes, &m->id);
 }
 
 /* Local endpoints sort first. The others stay in slot order, which is the same on every host. */
@@ -52,7 +52,7 @@ static uint32_t distance_us(const struct context *c, const struct ulid *node)
     return ulid_equal(node, &c->self) ? 0 : LOOKUP_FAR;
 }
 
-static struct lookup_endpoint endpoint_on(const struct context *c, const struct ulid *node)
+static struct lookup_endpoint make_endpoint(const struct context *c, const struct ulid *node)
 {
     return (struct lookup_endpoint){
         .node = *node,
@@ -117,7 +117,7 @@ static uint32_t add_instance(const struct endpoint_set *ep, const struct context
                              const struct instance *i, struct lookup_endpoint *list,
                              struct arena *mem)
 {
-    struct lookup_endpoint endpoint = endpoint_on(c, instance_node(i));
+    struct lookup_endpoint endpoint = make_endpoint(c, instance_node(i));
     const struct instance_row *row = instance_decode(i, mem);
 
     endpoint.instance = *instance_id(i);
@@ -127,7 +127,7 @@ static uint32_t add_instance(const struct endpoint_set *ep, const struct context
     endpoint.addr = row->addr;
     if (row->fence && service_spec(&c->catalog, i->service))
         add_fence(&endpoint, service_spec(&c->catalog, i->service), row->fence, mem);
-    if (!instance_healthy(&c->catalog, i) && !instance_is_being_probed(&c->catalog, i)) {
+    if (!instance_is_healthy(&c->catalog, i) && !instance_is_being_probed(&c->catalog, i)) {
         endpoint.health = ENDPOINT_HEALTH_CRITICAL;
         endpoint.output = row->reason;
     }
@@ -169,7 +169,7 @@ static uint32_t add_registration(const struct endpoint_set *ep, const struct con
                                  const struct registration *r, struct lookup_endpoint *list,
                                  struct arena *mem)
 {
-    struct lookup_endpoint endpoint = endpoint_on(c, registration_node(r));
+    struct lookup_endpoint endpoint = make_endpoint(c, registration_node(r));
     const struct registration_row *row = registration_read(r, mem);
 
     endpoint.instance = *registration_id(r);
@@ -184,21 +184,22 @@ static uint32_t add_registration(const struct endpoint_set *ep, const struct con
     endpoint.registration = row->name;
     endpoint.ttl_ms = row->ttl_ms;
     endpoint.output = row->output;
-    if (!checklist_is_plain(row) || maintenance_of(ep, &endpoint.node, &endpoint.instance)) {
+    if (!checklist_is_plain(row) ||
+        maintenance_find_reason(ep, &endpoint.node, &endpoint.instance)) {
         struct checklist checks = checklist_of(row, mem);
 
         hide_plans(&checks, mem);
         endpoint.checks = checks.items;
         endpoint.checks_n = checks.n;
     }
-    if (!registration_is_foreign(row))
+    if (!registration_is_external(row))
         apply_host_health(ep, &endpoint);
     maintenance_apply(ep, &endpoint, mem);
     return add_ports(&endpoint, row->ports, row->ports_n, list);
 }
 
 struct sort_key { /* `index` is the original position, which makes the sort stable. */
-    uint32_t distance_us, number;
+    uint32_t distance_us, index;
 };
 
 static int compare_distance(const void *a, const void *b)
@@ -207,7 +208,7 @@ static int compare_distance(const void *a, const void *b)
 
     if (x->distance_us != y->distance_us)
         return x->distance_us < y->distance_us ? -1 : 1;
-    return x->number < y->number ? -1 : x->number > y->number;
+    return x->index < y->index ? -1 : x->index > y->index;
 }
 
 static const struct lookup_endpoint *sort_by_distance(const struct lookup_endpoint *list,
@@ -223,10 +224,10 @@ static const struct lookup_endpoint *sort_by_distance(const struct lookup_endpoi
     struct lookup_endpoint *sorted = arena_array(mem, count, sizeof(*sorted));
 
     for (uint32_t k = 0; k < count; k++)
-        order[k] = (struct sort_key){.distance_us = list[k].distance_us, .number = k};
+        order[k] = (struct sort_key){.distance_us = list[k].distance_us, .index = k};
     qsort(order, count, sizeof(*order), compare_distance);
     for (uint32_t k = 0; k < count; k++)
-        sorted[k] = list[order[k].number];
+        sorted[k] = list[order[k].index];
     return sorted;
 }
 
@@ -278,9 +279,9 @@ static void split_by_health(struct lookup_service *ret, struct lookup_endpoint *
 
 /* Lists the instances of `s` (may be NULL) and the registrations under its name. `just_lost` includes those on hosts
  * that were lost a moment ago. Returns their number. */
-static uint32_t list_all(const struct endpoint_set *ep, const struct context *c,
-                         const struct service *s, struct registrations_walk registered,
-                         bool just_lost, struct lookup_endpoint *list, struct arena *mem)
+static uint32_t list_endpoints(const struct endpoint_set *ep, const struct context *c,
+                               const struct service *s, struct registrations_walk registered,
+                               bool just_lost, struct lookup_endpoint *list, struct arena *mem)
 {
     const struct registration *r;
     struct instance *i;
@@ -288,7 +289,7 @@ static uint32_t list_all(const struct endpoint_set *ep, const struct context *c,
 
     registered.just_lost = just_lost;
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (instance_healthy(&c->catalog, i) || instance_is_running(&c->catalog, i) ||
+        if (instance_is_healthy(&c->catalog, i) || instance_is_running(&c->catalog, i) ||
             (just_lost && instance_is_being_probed(&c->catalog, i)))
             count += add_instance(ep, c, i, list + count, mem);
     }
@@ -307,7 +308,7 @@ static bool has_usable(const struct lookup_endpoint *list, uint32_t count)
 }
 
 /* Adds the service's mesh address to its meta, where DNS finds it. */
-static void add_mesh(struct lookup_service *ret, struct bytes address, struct arena *mem)
+static void add_mesh_address(struct lookup_service *ret, struct bytes address, struct arena *mem)
 {
     struct pair *meta = arena_array(mem, ret->meta_n + 1, sizeof(*meta));
 
@@ -323,11 +324,11 @@ static void fill_service(const struct endpoint_set *ep, const struct context *c,
     struct registrations_walk registered = registrations_of(ep, c, ret->name);
     struct lookup_endpoint *list = arena_array(mem, endpoints_max(s, registered), sizeof(*list));
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
-    uint32_t count = list_all(ep, c, s, registered, /* just_lost= */ false, list, mem);
+    uint32_t count = list_endpoints(ep, c, s, registered, /* just_lost= */ false, list, mem);
 
     /* A lost host may have lost only its daemon. Until that is known, its endpoints are better than none. */
     if (!has_usable(list, count))
-        count = list_all(ep, c, s, registered, /* just_lost= */ true, list, mem);
+        count = list_endpoints(ep, c, s, registered, /* just_lost= */ true, list, mem);
     if (spec) {
         ret->tags = spec->tags;
         ret->tags_n = spec->tags_n;
@@ -335,7 +336,7 @@ static void fill_service(const struct endpoint_set *ep, const struct context *c,
         ret->meta_n = spec->meta_n;
     }
     if (spec && spec->mesh.kind != MESH_KIND_NONE)
-        add_mesh(ret, mesh_address_of(c->mesh, ret->name, mem), mem);
+        add_mesh_address(ret, mesh_address_of(c->mesh, ret->name, mem), mem);
     ret->gone = !s && count == 0;
     split_by_health(ret, list, count, mem);
 }
@@ -377,7 +378,7 @@ static struct lookup_member describe_external_host(const struct endpoint_set *ep
 static struct lookup_member describe_member(const struct endpoint_set *ep, const struct context *c,
                                             const struct ulid *id, struct arena *mem)
 {
-    const struct registration_row *host = registrations_host(ep, id, mem);
+    const struct registration_row *host = registrations_host_checks(ep, id, mem);
     const struct member *m = members_get(c->catalog.members, id);
     struct lookup_member info = {.id = *id};
 
@@ -421,12 +422,13 @@ static bool collect_services(struct endpoint_set *ep, struct context *c, const s
         list[e->services_n] =
             (struct lookup_service){.space = bytes_str(LOOKUPS_SPACE), .name = n->name};
         if (queries_is_name(n->name))
-            queries_fill(t, &list[e->services_n], mem);
+            queries_fill_lookup(t, &list[e->services_n], mem);
         else if (flag_rows_is_flag(n->name))
-            flag_rows_fill(t->state, node_name(&c->catalog, &c->self), &list[e->services_n], mem);
-        else if (!remotes_fill(t, &list[e->services_n], mem)) {
+            flag_rows_fill_lookup(t->state, node_name(&c->catalog, &c->self), &list[e->services_n],
+                                  mem);
+        else if (!remotes_fill_lookup(t, &list[e->services_n], mem)) {
             fill_service(ep, c, s, &list[e->services_n], mem);
-            failover_fill(ep, c, t, &list[e->services_n], mem);
+            failover_fill_lookup(ep, c, t, &list[e->services_n], mem);
         }
         e->services_n++;
     }
@@ -458,7 +460,7 @@ void lookups_publish(struct endpoint_set *ep, struct context *c, struct turn *t)
     struct effect effect = {.kind = EFFECT_LOOKUP};
     struct arena mem = {0};
 
-    if (!l->changes.on || t->now_us < lookups_deadline(l))
+    if (!l->changes.enabled || t->now_us < lookups_deadline(l))
         return;
     bool more = collect_services(ep, c, t, &effect.lookup, &mem);
 
@@ -471,10 +473,10 @@ void lookups_publish(struct endpoint_set *ep, struct context *c, struct turn *t)
     bool all = !more && TREE_EMPTY(&l->changes.members);
     effect.lookup.whole = !l->complete && all;
     if (all && l->awaited) {
-        l->number++;
+        l->barrier++;
         l->awaited = false;
     }
-    effect.lookup.number = l->number;
+    effect.lookup.number = l->barrier;
     effects_add(t->out, &effect);
     l->changes.round++;
     for (uint32_t k = 0; k < effect.lookup.services_n; k++)
@@ -483,7 +485,7 @@ void lookups_publish(struct endpoint_set *ep, struct context *c, struct turn *t)
     l->flood = l->complete && (l->flood || more);
     l->complete = l->complete || all;
     if (all) {
-        l->after_us = t->now_us + (l->flood ? LOOKUPS_FLOOD : LOOKUPS_GATHER);
+        l->next_publish_us = t->now_us + (l->flood ? LOOKUPS_FLOOD_DELAY : LOOKUPS_DELAY);
         l->flood = false;
     }
     arena_deinit(&mem);
@@ -491,8 +493,9 @@ void lookups_publish(struct endpoint_set *ep, struct context *c, struct turn *t)
 
 kith_time lookups_deadline(const struct lookups *l)
 {
-    if (l->changes.on && l->complete && l->awaited)
+    if (l->changes.enabled && l->complete && l->awaited)
         return 0;
-    return l->changes.on && (!l->complete || !lookup_changes_empty(&l->changes)) ? l->after_us
-                                                                                 : KITH_NEVER;
+    return l->changes.enabled && (!l->complete || !lookup_changes_is_empty(&l->changes))
+               ? l->next_publish_us
+               : KITH_NEVER;
 }

@@ -10,19 +10,19 @@
  *
  * A step handles at most LOOKUPS_BATCH services and as many hosts, so that a large registry does not stall the daemon;
  * the rest is due immediately. The first change after a pause is published immediately. Further changes are delayed by
- * at most LOOKUPS_GATHER, and a service is published once in that time. When more than a batch changes together, as
- * when a host joins and rows arrive in any order, LOOKUPS_FLOOD applies instead. Publishing does not wait for the
+ * at most LOOKUPS_DELAY, and a service is published once in that time. When more than a batch changes together, as
+ * when a host joins and rows arrive in any order, LOOKUPS_FLOOD_DELAY applies instead. Publishing does not wait for the
  * store: a lookup reads this host's own memory.
  */
 #include "core/control/catalog/lookup_changes.h"
 #include "core/state/turn.h"
 #include "lib/base/time.h"
 
-#define LOOKUPS_BATCH  512u
-#define LOOKUPS_GATHER (20 * KITH_MS) /* Watchers should see a change within 50 ms. */
-#define LOOKUPS_FLOOD  KITH_SEC       /* The delay after more than one batch of changes. */
-#define LOOKUPS_RETRY  (1 * KITH_SEC) /* After a failed write, everything is published again. */
-#define LOOKUPS_SPACE  "default"      /* The only namespace for services. */
+#define LOOKUPS_BATCH       512u
+#define LOOKUPS_DELAY       (20 * KITH_MS) /* Watchers should see a change within 50 ms. */
+#define LOOKUPS_FLOOD_DELAY KITH_SEC       /* The delay after more than one batch of changes. */
+#define LOOKUPS_RETRY       (1 * KITH_SEC) /* After a failed write, everything is published again. */
+#define LOOKUPS_SPACE       "default"      /* The only namespace for services. */
 
 struct context;
 struct endpoint_set;
@@ -30,15 +30,15 @@ struct endpoint_set;
 struct lookups {                   /* A zeroed struct is valid, with publishing disabled. */
     struct lookup_changes changes; /* Not published yet. */
     bool awaited;                  /* A client waits for the pending changes to be published. */
-    uint64_t number;   /* Incremented when all changes that clients wait for are published. */
-    bool reset;        /* The next effect starts a full publication. */
-    bool complete;     /* The full publication is complete. */
-    bool ingress;      /* this host listens for requests from outside */
-    bool mesh_used;    /* see host/mesh_use.h */
-    kith_time mesh_us; /* When the mesh was last in use. */
-    bool mesh_open;    /* Some service's `allow:` is not enforced yet: see lookups_mesh.c. */
-    bool flood;        /* The current changes needed more than one batch. */
-    kith_time after_us;
+    uint64_t barrier;       /* Incremented when all changes that clients wait for are published. */
+    bool reset;             /* The next effect starts a full publication. */
+    bool complete;          /* The full publication is complete. */
+    bool ingress;           /* this host listens for requests from outside */
+    bool mesh_used;         /* see host/mesh_use.h */
+    kith_time mesh_used_us; /* When the mesh was last in use. */
+    bool allow_pending;     /* Some service's `allow:` is not enforced yet: see lookups_mesh.c. */
+    bool flood;             /* The current changes needed more than one batch. */
+    kith_time next_publish_us;
 };
 
 void lookups_deinit(struct lookups *l);
@@ -49,8 +49,8 @@ void lookups_deinit(struct lookups *l);
 uint64_t lookups_barrier(struct lookups *l, const struct incoming *in);
 
 /* Schedules a full publication for at_us: at startup, or after a failed write. */
-void lookups_begin(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                   kith_time at_us);
+void lookups_schedule_full(struct endpoint_set *ep, struct context *c, const struct turn *t,
+                           kith_time at_us);
 /* Builds the lookup entry of a service of this cluster, with its lists in mem. Returns false if there is no such
  * service. */
 bool lookups_find(const struct endpoint_set *ep, const struct context *c, struct bytes name,

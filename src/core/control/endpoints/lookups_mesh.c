@@ -23,7 +23,7 @@ static bool has_outdated_instance(const struct catalog *c, const struct service 
     struct instance *i;
     bool outdated = false;
 
-    if (!spec || spec->on_change == ON_CHANGE_IGNORE || !spec_uses(spec, "mesh"))
+    if (!spec || spec->on_change == ON_CHANGE_IGNORE || !spec_uses_variable(spec, "mesh"))
         return false;
     uint64_t values = values_hash(c, spec);
 
@@ -78,7 +78,7 @@ void lookups_fill_mesh(struct endpoint_set *ep, const struct context *c, const s
         const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
 
         if (!spec || spec->mesh.kind == MESH_KIND_NONE) {
-            e->mesh_n += relayed_mesh(ep, c, t, &e->services[k], &list[e->mesh_n], mem);
+            e->mesh_n += relayed_fill_mesh(ep, c, t, &e->services[k], &list[e->mesh_n], mem);
             continue;
         }
         struct lookup_mesh *m = &list[e->mesh_n++];
@@ -90,12 +90,12 @@ void lookups_fill_mesh(struct endpoint_set *ep, const struct context *c, const s
         if (spec->scale.max && spec->scale.by != SCALE_BY_CPU)
             m->at_once = spec->scale.at_once ? spec->scale.at_once : 1;
         drop_lost_names(&m->spec, &c->catalog, s, mem);
-        relayed_fallback(ep, c, t, spec, m, mem);
-        m->callers = mesh_callers(c->mesh, spec, &m->callers_n, mem);
+        relayed_set_fallback(ep, c, t, spec, m, mem);
+        m->callers = mesh_list_callers(c->mesh, spec, &m->callers_n, mem);
         mesh_canaries_fill(m, t->state, s, spec, mem);
         if (is_allow_pending(&c->catalog, spec)) {
             m->spec.allow_n = 0;
-            ep->lookups.mesh_open = true;
+            ep->lookups.allow_pending = true;
         }
     }
 }
@@ -104,14 +104,14 @@ void lookups_recheck_allow(struct lookups *l, const struct catalog *c)
 {
     const struct service *s;
 
-    if (!l->mesh_open)
+    if (!l->allow_pending)
         return;
-    l->mesh_open = false;
+    l->allow_pending = false;
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec = service_spec(c, s);
 
         if (spec && spec->mesh.allow_n)
-            lookup_changes_service(&l->changes, s->row.name);
+            lookup_changes_add_name(&l->changes, s->row.name);
     }
 }

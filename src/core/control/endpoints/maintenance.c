@@ -29,21 +29,21 @@ static struct bytes copy_bytes(struct bytes b)
     return b.len ? bytes_of(mem_copy(b.data, b.len), b.len) : (struct bytes){0};
 }
 
-static void free_mark(struct maintenance_mark *k)
+static void free_mark(struct maintenance_mark *mark)
 {
-    mem_free((void *)(uintptr_t)k->service.data);
-    mem_free((void *)(uintptr_t)k->reason.data);
-    mem_free(k);
+    mem_free((void *)(uintptr_t)mark->service.data);
+    mem_free((void *)(uintptr_t)mark->reason.data);
+    mem_free(mark);
 }
 
 void maintenance_deinit(struct maintenance *m)
 {
-    struct maintenance_mark *k, *next;
+    struct maintenance_mark *mark, *next;
 
-    TREE_FOREACH_SAFE(k, maintenance_tree, &m->marks, next)
+    TREE_FOREACH_SAFE(mark, maintenance_tree, &m->marks, next)
     {
-        TREE_REMOVE(maintenance_tree, &m->marks, k);
-        free_mark(k);
+        TREE_REMOVE(maintenance_tree, &m->marks, mark);
+        free_mark(mark);
     }
 }
 
@@ -60,40 +60,40 @@ static struct maintenance_mark *find_mark(const struct endpoint_set *ep, const s
 
 /* Schedules the affected lookups for publication. A mark on a whole host may affect any service. */
 static void touch_lookups(struct endpoint_set *ep, struct context *c,
-                          const struct maintenance_mark *k)
+                          const struct maintenance_mark *mark)
 {
     const struct content *n;
 
-    if (!ulid_is_zero(&k->id)) {
-        lookup_changes_service(&ep->lookups.changes, k->service);
+    if (!ulid_is_zero(&mark->id)) {
+        lookup_changes_add_name(&ep->lookups.changes, mark->service);
         return;
     }
     NAMES_FOREACH(n, &c->catalog)
-    lookup_changes_service(&ep->lookups.changes, content_key(n));
-    registrations_touch_node(ep, c, &k->node);
-    lookup_changes_member(&ep->lookups.changes, &k->node);
+    lookup_changes_add_name(&ep->lookups.changes, content_key(n));
+    registrations_touch_node(ep, c, &mark->node);
+    lookup_changes_add_member(&ep->lookups.changes, &mark->node);
 }
 
-static void remove_mark(struct endpoint_set *ep, struct context *c, struct maintenance_mark *k)
+static void remove_mark(struct endpoint_set *ep, struct context *c, struct maintenance_mark *mark)
 {
-    touch_lookups(ep, c, k);
-    ep->maintenance.local_n -= ulid_equal(&k->node, &c->self);
-    TREE_REMOVE(maintenance_tree, &ep->maintenance.marks, k);
-    free_mark(k);
+    touch_lookups(ep, c, mark);
+    ep->maintenance.local_n -= ulid_equal(&mark->node, &c->self);
+    TREE_REMOVE(maintenance_tree, &ep->maintenance.marks, mark);
+    free_mark(mark);
 }
 
 static void add_mark(struct endpoint_set *ep, struct context *c, const struct ulid *node,
                      const struct ulid *id, const struct maintenance_row *row)
 {
-    struct maintenance_mark *k = mem_alloc(sizeof(*k));
+    struct maintenance_mark *mark = mem_alloc(sizeof(*mark));
 
-    *k = (struct maintenance_mark){.node = *node,
-                                   .id = *id,
-                                   .service = copy_bytes(row->service),
-                                   .reason = copy_bytes(row->reason)};
-    TREE_INSERT(maintenance_tree, &ep->maintenance.marks, k);
+    *mark = (struct maintenance_mark){.node = *node,
+                                      .id = *id,
+                                      .service = copy_bytes(row->service),
+                                      .reason = copy_bytes(row->reason)};
+    TREE_INSERT(maintenance_tree, &ep->maintenance.marks, mark);
     ep->maintenance.local_n += ulid_equal(node, &c->self);
-    touch_lookups(ep, c, k);
+    touch_lookups(ep, c, mark);
 }
 
 void maintenance_on_row(struct endpoint_set *ep, struct context *c, const struct row *row)
@@ -103,7 +103,7 @@ void maintenance_on_row(struct endpoint_set *ep, struct context *c, const struct
     struct wire_error err;
     struct ulid node, id;
 
-    if (!instance_key(row->key, &node, &id))
+    if (!instance_key_parse(row->key, &node, &id))
         return;
     struct maintenance_mark *existing = find_mark(ep, &node, &id);
 
@@ -118,18 +118,18 @@ void maintenance_on_row(struct endpoint_set *ep, struct context *c, const struct
 
 /* ---- queries ---- */
 
-const struct bytes *maintenance_of(const struct endpoint_set *ep, const struct ulid *node,
-                                   const struct ulid *id)
+const struct bytes *maintenance_find_reason(const struct endpoint_set *ep, const struct ulid *node,
+                                            const struct ulid *id)
 {
     static const struct ulid all = {0};
 
     if (TREE_EMPTY(&ep->maintenance.marks))
         return NULL;
-    const struct maintenance_mark *k = find_mark(ep, node, id);
+    const struct maintenance_mark *mark = find_mark(ep, node, id);
 
-    if (!k)
-        k = find_mark(ep, node, &all);
-    return k ? &k->reason : NULL;
+    if (!mark)
+        mark = find_mark(ep, node, &all);
+    return mark ? &mark->reason : NULL;
 }
 
 static struct bytes output_of(struct bytes reason, struct arena *mem)
@@ -162,7 +162,7 @@ static void add_check(const struct endpoint_check **list, uint32_t *n, struct by
 void maintenance_apply_member(const struct endpoint_set *ep, struct lookup_member *m,
                               struct arena *mem)
 {
-    const struct bytes *reason = maintenance_of(ep, &m->id, &(struct ulid){{0}});
+    const struct bytes *reason = maintenance_find_reason(ep, &m->id, &(struct ulid){{0}});
 
     if (reason)
         add_check(&m->checks, &m->checks_n, (struct bytes){0}, *reason, mem);
@@ -170,7 +170,7 @@ void maintenance_apply_member(const struct endpoint_set *ep, struct lookup_membe
 
 void maintenance_apply(const struct endpoint_set *ep, struct lookup_endpoint *e, struct arena *mem)
 {
-    const struct bytes *reason = maintenance_of(ep, &e->node, &e->instance);
+    const struct bytes *reason = maintenance_find_reason(ep, &e->node, &e->instance);
 
     if (!reason)
         return;
@@ -222,18 +222,18 @@ static const struct instance *find_instance(const struct context *c, const struc
     return catalog_instance(&c->catalog, &c->self, id);
 }
 
-void maintenance_settle(struct endpoint_set *ep, struct context *c, struct turn *t)
+void maintenance_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t)
 {
-    struct maintenance_mark key = {.node = c->self}, *k, *next;
+    struct maintenance_mark key = {.node = c->self}, *mark, *next;
 
     if (!ep->maintenance.local_n)
         return;
-    for (k = TREE_FROM(maintenance_tree, &ep->maintenance.marks, &key);
-         k && ulid_equal(&k->node, &c->self); k = next) {
-        next = TREE_NEXT(maintenance_tree, &ep->maintenance.marks, k);
-        if (!ulid_is_zero(&k->id) && !registrations_find(ep, c, &k->id) &&
-            !find_instance(c, &k->id)) {
-            struct ulid id = k->id;
+    for (mark = TREE_FROM(maintenance_tree, &ep->maintenance.marks, &key);
+         mark && ulid_equal(&mark->node, &c->self); mark = next) {
+        next = TREE_NEXT(maintenance_tree, &ep->maintenance.marks, mark);
+        if (!ulid_is_zero(&mark->id) && !registrations_find(ep, c, &mark->id) &&
+            !find_instance(c, &mark->id)) {
+            struct ulid id = mark->id;
 
             (void)delete_mark_row(ep, c, t, &id); /* A failed write is retried later. */
         }
@@ -279,7 +279,7 @@ static void send_response(struct endpoint_set *ep, struct context *c, struct tur
                                                  .name = request->name,
                                                  .told = lookups_barrier(&ep->lookups, in)});
     if (request->ack.kind != ACK_KIND_HERE)
-        confirm_row(&rows, t, TABLE_ID_MAINTENANCE, buf_bytes(&key));
+        confirm_add_row(&rows, t, TABLE_ID_MAINTENANCE, buf_bytes(&key));
     confirm_respond(c, t, in, &request->ack, &rows, WIRE_REGISTERED, buf_bytes(&out));
     confirm_rows_deinit(&rows);
     buf_deinit(&key);

@@ -34,8 +34,8 @@ void maintenance_deinit(struct maintenance *m);
 void maintenance_on_row(struct endpoint_set *ep, struct context *c, const struct row *row);
 
 /* Returns the reason if the object or its host is in maintenance; otherwise NULL. Valid until a row changes. */
-const struct bytes *maintenance_of(const struct endpoint_set *ep, const struct ulid *node,
-                                   const struct ulid *id);
+const struct bytes *maintenance_find_reason(const struct endpoint_set *ep, const struct ulid *node,
+                                            const struct ulid *id);
 /* Sets the endpoint to critical if it is in maintenance. */
 void maintenance_apply(const struct endpoint_set *ep, struct lookup_endpoint *e, struct arena *mem);
 /* Adds a critical check to a host that is marked as a whole. */
@@ -43,7 +43,7 @@ void maintenance_apply_member(const struct endpoint_set *ep, struct lookup_membe
                               struct arena *mem);
 
 /* Deletes this host's marks on objects that no longer exist. */
-void maintenance_settle(struct endpoint_set *ep, struct context *c, struct turn *t);
+void maintenance_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t);
 
 /* Handles a `maintain` request. */
 void maintenance_answer(struct endpoint_set *ep, struct context *c, struct turn *t,

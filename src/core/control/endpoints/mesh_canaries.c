@@ -6,7 +6,7 @@
 #include <string.h>
 
 /* FNV-1a over the tags and their shares. A verdict (trial_row) stores this hash in `about`. */
-static uint64_t hash_of(const struct mesh_spec *m)
+static uint64_t hash_traffic(const struct mesh_spec *m)
 {
     uint64_t hash = 0xcbf29ce484222325u;
 
@@ -29,7 +29,7 @@ bool mesh_canaries_get(const struct state *state, const struct service *s,
     return spec->mesh.traffic_n &&
            state_get_into(state, TABLE_ID_TRIAL, ulid_bytes(&s->id), &row) &&
            trial_row_decode(ret, arena_bytes(mem, row.value), mem, &err) == 0 &&
-           ret->about == hash_of(&spec->mesh);
+           ret->about == hash_traffic(&spec->mesh);
 }
 
 void mesh_canaries_fill(struct lookup_mesh *ret, const struct state *state, const struct service *s,
@@ -59,9 +59,9 @@ static bool promote_canary(const struct mesh_spec *m, int64_t now_ms, struct tri
         row->since_ms = now_ms;
         return true;
     }
-    if (row->ppm >= MESH_CANARIES_ALL || now_ms < row->since_ms + (int64_t)m->promote_ms)
+    if (row->ppm >= MESH_CANARIES_ALL_PPM || now_ms < row->since_ms + (int64_t)m->promote_ms)
         return false;
-    row->ppm = row->ppm < MESH_CANARIES_ALL / 2 ? 2 * row->ppm : MESH_CANARIES_ALL;
+    row->ppm = row->ppm < MESH_CANARIES_ALL_PPM / 2 ? 2 * row->ppm : MESH_CANARIES_ALL_PPM;
     row->since_ms = now_ms;
     return true;
 }
@@ -77,7 +77,7 @@ static void update_verdict(struct context *c, struct turn *t, const struct mesh_
     if (!spec || !spec->mesh.traffic_n)
         return;
     if (!mesh_canaries_get(t->state, s, spec, &row, &mem))
-        row = (struct trial_row){.about = hash_of(&spec->mesh)};
+        row = (struct trial_row){.about = hash_traffic(&spec->mesh)};
     bool changed = (info->withdrawn_trials & ~row.withdrawn) != 0;
 
     if (changed) {
@@ -99,7 +99,7 @@ static void update_verdict(struct context *c, struct turn *t, const struct mesh_
 
 void mesh_canaries_tick(struct context *c, struct turn *t, const struct mesh_status *status)
 {
-    if (members_feature(c->catalog.members) < FEATURE_MESH)
+    if (members_feature_level(c->catalog.members) < FEATURE_MESH)
         return;
     for (uint32_t i = 0; i < status->services_n; i++) {
         if (status->services[i].withdrawn_trials || status->services[i].does_well)
@@ -120,7 +120,7 @@ void mesh_canaries_on_row(struct lookup_changes *l, const struct context *c, str
 
     if (!spec)
         return;
-    lookup_changes_service(l, s->row.name);
+    lookup_changes_add_name(l, s->row.name);
     if (mesh_canaries_get(t->state, s, spec, &verdict, &mem)) {
         struct bytes node = node_name(&c->catalog, &verdict.node);
 

@@ -12,7 +12,7 @@
 #include "core/control/catalog/lookup_changes.h"
 #include "core/control/common/context.h"
 
-#define MESH_CANARIES_ALL 1000000u /* All requests, in parts per million. */
+#define MESH_CANARIES_ALL_PPM 1000000u /* All requests, in parts per million. */
 
 /* Reads the verdict on the service's current `traffic:` setting. Returns false if there is none yet. */
 bool mesh_canaries_get(const struct state *state, const struct service *s,

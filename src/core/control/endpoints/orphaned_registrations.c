@@ -13,7 +13,7 @@ static uint16_t port_of(const struct member *host, const struct registration *r)
 }
 
 /* Excludes hosts that announced a restart: those are probed as a whole (lost.h). */
-static const struct member *find_dead(const struct context *c, const struct ulid *node)
+static const struct member *find_dead_member(const struct context *c, const struct ulid *node)
 {
     const struct member *m = members_get(c->catalog.members, node);
 
@@ -23,29 +23,31 @@ static const struct member *find_dead(const struct context *c, const struct ulid
 static void probe_registrations(struct endpoint_set *ep, const struct member *m, struct lost *lost,
                                 kith_time lost_us, struct turn *t)
 {
-    const struct registration *r = registrations_first(ep, &m->id);
+    const struct registration *r = registrations_first_on_node(ep, &m->id);
     kith_time ignored_us = KITH_NEVER; /* All ports share one timer. */
 
-    for (; r; r = registrations_after(ep, r)) {
+    for (; r; r = registrations_next_on_node(ep, r)) {
         uint16_t port = port_of(m, r);
 
-        if (port && (t->now_us < lost_us + ORPHANED_TIMEOUT || lost_accepts(lost, &m->id, port)))
+        if (port &&
+            (t->now_us < lost_us + ORPHANED_TIMEOUT || lost_is_port_open(lost, &m->id, port)))
             (void)lost_probe_port(lost, t, m, m->row->host, port, &ignored_us);
     }
 }
 
-void orphaned_settle(struct endpoint_set *ep, const struct context *c, struct lost *lost,
-                     struct turn *t, kith_time *at_us)
+void orphaned_reconcile(struct endpoint_set *ep, const struct context *c, struct lost *lost,
+                        struct turn *t, kith_time *at_us)
 {
-    kith_time every_us = (kith_time)members_alive(c->catalog.members) * ORPHANED_INTERVAL / 10;
+    kith_time every_us =
+        (kith_time)members_alive_count(c->catalog.members) * ORPHANED_INTERVAL / 10;
     bool any = false;
 
     if (every_us < ORPHANED_INTERVAL)
         every_us = ORPHANED_INTERVAL;
     for (size_t k = 0; k < lost->hosts_n; k++) {
-        const struct member *m = find_dead(c, &lost->hosts[k].id);
+        const struct member *m = find_dead_member(c, &lost->hosts[k].id);
 
-        if (!m || !registrations_first(ep, &m->id))
+        if (!m || !registrations_first_on_node(ep, &m->id))
             continue;
         any = true;
         if (t->now_us >= ep->orphan_probe_us)
@@ -60,9 +62,9 @@ void orphaned_settle(struct endpoint_set *ep, const struct context *c, struct lo
 bool orphaned_is_reachable(const struct context *c, const struct registration *r, bool just_lost)
 {
     const struct ulid *node = registration_node(r);
-    const struct member *m = find_dead(c, node);
+    const struct member *m = find_dead_member(c, node);
     uint16_t port = m ? port_of(m, r) : 0;
 
-    return port && (lost_accepts(c->catalog.lost, node, port) ||
+    return port && (lost_is_port_open(c->catalog.lost, node, port) ||
                     (just_lost && lost_is_fresh(c->catalog.lost, node)));
 }

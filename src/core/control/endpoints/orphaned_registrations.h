@@ -16,8 +16,8 @@
 #define ORPHANED_INTERVAL_MAX (5 * KITH_SEC)
 
 /* Sends the probes that are due. Lowers *at_us to the time of the next call. */
-void orphaned_settle(struct endpoint_set *ep, const struct context *c, struct lost *lost,
-                     struct turn *t, kith_time *at_us);
+void orphaned_reconcile(struct endpoint_set *ep, const struct context *c, struct lost *lost,
+                        struct turn *t, kith_time *at_us);
 /* Whether the registration's daemon is dead but its endpoint responds. `just_lost` also accepts a host that was lost
  * a moment ago, while probes are pending. */
 bool orphaned_is_reachable(const struct context *c, const struct registration *r, bool just_lost);

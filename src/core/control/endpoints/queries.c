@@ -51,7 +51,7 @@ static bool find_by_id(const struct turn *t, const struct ulid *id, struct prepa
     return false;
 }
 
-struct bytes queries_name(const struct turn *t, const struct ulid *id, struct arena *mem)
+struct bytes queries_name_of(const struct turn *t, const struct ulid *id, struct arena *mem)
 {
     struct prepared_query q;
 
@@ -88,7 +88,7 @@ static void touch_query(struct lookup_changes *l, struct bytes key)
         return;
     buf_str(&name, LOOKUP_QUERY_MARK);
     buf_append(&name, key.data + strlen(PREFIX), len);
-    lookup_changes_service(l, buf_bytes(&name));
+    lookup_changes_add_name(l, buf_bytes(&name));
     buf_deinit(&name);
 }
 
@@ -109,7 +109,7 @@ void queries_touch_all(struct lookup_changes *l, const struct turn *t)
         touch_query(l, row->key);
 }
 
-void queries_fill(const struct turn *t, struct lookup_service *ret, struct arena *mem)
+void queries_fill_lookup(const struct turn *t, struct lookup_service *ret, struct arena *mem)
 {
     struct bytes key = key_of_name(bytes_of(ret->name.data + 1, ret->name.len - 1), mem);
     const struct row *row = state_get(t->state, TABLE_ID_CLUSTER, key);
@@ -173,18 +173,18 @@ static void store_query(struct endpoint_set *ep, struct context *c, struct turn 
                         const struct incoming *in, struct prepared_query *q, struct arena *mem)
 {
     struct prepared_query was = {0}, other;
-    bool new = ulid_is_zero(&q->id);
+    bool is_new = ulid_is_zero(&q->id);
 
     if (bytes_starts(q->name, bytes_str("/"))) { /* Reserved for the keys of unnamed queries. */
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
                   "the name of a prepared query must not begin with /");
         return;
     }
-    if (!new && !find_by_id(t, &q->id, &was, mem)) {
+    if (!is_new && !find_by_id(t, &q->id, &was, mem)) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no prepared query of this ID");
         return;
     }
-    if (new)
+    if (is_new)
         q->id = turn_ulid(t);
     struct bytes key = key_of(q, mem);
 
@@ -192,10 +192,10 @@ static void store_query(struct endpoint_set *ep, struct context *c, struct turn 
         !ulid_equal(&other.id, &q->id))
         turn_fail(t, in, FAIL_CODE_REJECTED, "a prepared query named " BYTES_FMT " already exists",
                   BYTES_ARG(q->name));
-    else if (new &&is_full(t))
+    else if (is_new && is_full(t))
         turn_fail(t, in, FAIL_CODE_REJECTED, "the limit of %u prepared queries is reached",
                   QUERIES_MAX);
-    else if ((!new && !bytes_equal(key_of(&was, mem), key) &&
+    else if ((!is_new && !bytes_equal(key_of(&was, mem), key) &&
               drop_row(ep, c, t, key_of(&was, mem))) ||
              put_row(ep, c, t, key, q))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");

@@ -27,7 +27,7 @@ void queries_put(struct endpoint_set *ep, struct context *c, struct turn *t,
 void queries_drop(struct endpoint_set *ep, struct context *c, struct turn *t,
                   const struct incoming *in);
 /* Returns the name of the query with this id, in mem; empty if it has no name or does not exist. */
-struct bytes queries_name(const struct turn *t, const struct ulid *id, struct arena *mem);
+struct bytes queries_name_of(const struct turn *t, const struct ulid *id, struct arena *mem);
 /* Handles a get_queries request. */
 void queries_answer(struct turn *t, const struct incoming *in);
 
@@ -38,6 +38,6 @@ void queries_on_row(struct lookup_changes *l, const struct row *row);
 void queries_touch_all(struct lookup_changes *l, const struct turn *t);
 /* Whether a lookup name denotes a query. */
 bool queries_is_name(struct bytes name);
-void queries_fill(const struct turn *t, struct lookup_service *ret, struct arena *mem);
+void queries_fill_lookup(const struct turn *t, struct lookup_service *ret, struct arena *mem);
 
 #endif

@@ -35,7 +35,7 @@ static struct refusal bad_request(const char *why)
 static bool is_reserved_check_id(const struct endpoint_set *ep, const struct context *c,
                                  const struct ulid *id, struct bytes check)
 {
-    struct bytes own = bytes_str(CHECKLIST_OWN);
+    struct bytes own = bytes_str(CHECKLIST_OWN_PREFIX);
 
     if (!bytes_starts(check, own))
         return false;
@@ -78,7 +78,8 @@ static struct refusal validate_checks(const struct endpoint_set *ep, const struc
             return bad_request("two checks have the same id");
         if ((check->ttl_ms || check->plan) && is_check_id_in_use(ep, c, id, check->id))
             return bad_request("another registration has a check of that id");
-        const char *why = check->plan ? checkrun_refusal(ep, c, check->plan, row->addr) : NULL;
+        const char *why =
+            check->plan ? checkrun_validate_plan(ep, c, check->plan, row->addr) : NULL;
 
         if (why)
             return bad_request(why);
@@ -103,12 +104,12 @@ static struct registration *find_known(const struct endpoint_set *ep, const stru
     return registrations_find(ep, c, id);
 }
 
-static void confirm_one(struct context *c, struct confirm_rows *rows, struct turn *t,
-                        const struct ulid *id)
+static void add_row_to_confirm(struct context *c, struct confirm_rows *rows, struct turn *t,
+                               const struct ulid *id)
 {
     struct buf key = registrations_key(c, id);
 
-    confirm_row(rows, t, TABLE_ID_REGISTRATION, buf_bytes(&key));
+    confirm_add_row(rows, t, TABLE_ID_REGISTRATION, buf_bytes(&key));
     buf_deinit(&key);
 }
 
@@ -120,7 +121,7 @@ static void send_response(struct context *c, struct turn *t, const struct incomi
 
     registered_encode(&out, reply);
     if (ack->kind != ACK_KIND_HERE)
-        confirm_one(c, &rows, t, &reply->instance);
+        add_row_to_confirm(c, &rows, t, &reply->instance);
     confirm_respond(c, t, in, ack, &rows, WIRE_REGISTERED, buf_bytes(&out));
     confirm_rows_deinit(&rows);
     buf_deinit(&out);
@@ -139,7 +140,7 @@ static struct bytes describe_change(struct arena *mem, struct bytes service, con
 static struct refusal validate_registration(const struct endpoint_set *ep, const struct context *c,
                                             const struct turn *t,
                                             const struct registration_row *row,
-                                            const struct registration *existing, uint32_t more)
+                                            const struct registration *existing, uint32_t batch_n)
 {
     if (c->leaving || c->halting)
         return (struct refusal){FAIL_CODE_NOT_READY, "this host is leaving: register with another"};
@@ -147,12 +148,12 @@ static struct refusal validate_registration(const struct endpoint_set *ep, const
         return (struct refusal){FAIL_CODE_NOT_READY, "this host has not joined a cluster yet"};
     if (row->ttl_ms && row->ttl_ms < REGISTRATION_TTL_MIN_MS)
         return (struct refusal){FAIL_CODE_BAD_REQUEST, "a TTL must be at least 500 ms"};
-    if (!existing && ep->registrations.local_n + more > REGISTRATIONS_MAX)
+    if (!existing && ep->registrations.local_n + batch_n > REGISTRATIONS_MAX)
         return (struct refusal){FAIL_CODE_BUSY, "this host has reached its limit of registrations"};
     return (struct refusal){0};
 }
 
-struct bytes registrar_name(const struct registration_row *row, struct arena *mem)
+struct bytes registrar_default_name(const struct registration_row *row, struct arena *mem)
 {
     struct buf name = {0};
 
@@ -166,8 +167,9 @@ struct bytes registrar_name(const struct registration_row *row, struct arena *me
     return kept;
 }
 
-static struct registration_row row_of(const struct context *c,
-                                      const struct register_endpoint *request, struct arena *mem)
+static struct registration_row row_from_request(const struct context *c,
+                                                const struct register_endpoint *request,
+                                                struct arena *mem)
 {
     struct registration_row row = {
         .service = request->service,
@@ -189,7 +191,7 @@ static struct registration_row row_of(const struct context *c,
     };
 
     if (!row.name.len)
-        row.name = registrar_name(&row, mem);
+        row.name = registrar_default_name(&row, mem);
     return row;
 }
 
@@ -223,7 +225,7 @@ static const char *keep_checks(struct endpoint_set *ep, struct context *c, const
             !checklist_add(&list, &previous.items[i]))
             return CHECKLIST_FULL;
     }
-    checklist_put(row, &list, mem);
+    checklist_store(row, &list, mem);
     return NULL;
 }
 
@@ -231,15 +233,16 @@ static const char *keep_checks(struct endpoint_set *ep, struct context *c, const
  * requested together. */
 static struct refusal prepare_registration(struct endpoint_set *ep, struct context *c,
                                            const struct turn *t,
-                                           const struct register_endpoint *request, uint32_t more,
-                                           struct registrant *ret, struct arena *mem)
+                                           const struct register_endpoint *request,
+                                           uint32_t batch_n, struct registrant *ret,
+                                           struct arena *mem)
 {
-    ret->row = row_of(c, request, mem);
+    ret->row = row_from_request(c, request, mem);
     ret->id = registrar_id(ret->row.name);
     ret->existing = find_known(ep, c, t, &ret->id);
-    struct refusal error = validate_registration(ep, c, t, &ret->row, ret->existing, more);
+    struct refusal error = validate_registration(ep, c, t, &ret->row, ret->existing, batch_n);
 
-    if (!error.why && !ret->row.service.len && !registration_is_foreign(&ret->row))
+    if (!error.why && !ret->row.service.len && !registration_is_external(&ret->row))
         error =
             (struct refusal){FAIL_CODE_BAD_REQUEST, "a registration needs the name of its service"};
     if (!error.why)
@@ -315,7 +318,7 @@ void registrar_register(struct endpoint_set *ep, struct context *c, struct turn 
         return;
     }
     struct registrant entry;
-    struct refusal error = prepare_registration(ep, c, t, &request, /* more= */ 1, &entry, &mem);
+    struct refusal error = prepare_registration(ep, c, t, &request, /* batch_n= */ 1, &entry, &mem);
 
     if (error.why)
         turn_fail(t, in, error.code, "%s", error.why);
@@ -327,7 +330,7 @@ void registrar_register(struct endpoint_set *ep, struct context *c, struct turn 
 
 /* Prepares one entry of a bulk request. Returns 0, or 1 after sending an error response. */
 static int prepare_bulk_entry(struct endpoint_set *ep, struct context *c, struct turn *t,
-                              const struct incoming *in, struct bytes encoded, uint32_t more,
+                              const struct incoming *in, struct bytes encoded, uint32_t batch_n,
                               struct registrant *ret, struct arena *mem)
 {
     struct register_endpoint request;
@@ -337,7 +340,7 @@ static int prepare_bulk_entry(struct endpoint_set *ep, struct context *c, struct
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
         return 1;
     }
-    struct refusal error = prepare_registration(ep, c, t, &request, more, ret, mem);
+    struct refusal error = prepare_registration(ep, c, t, &request, batch_n, ret, mem);
 
     if (error.why)
         turn_fail(t, in, error.code, BYTES_FMT ": %s", BYTES_ARG(ret->row.name), error.why);
@@ -360,7 +363,7 @@ static void send_bulk_response(struct endpoint_set *ep, struct context *c, struc
             .name = all[i].row.name,
             .text = describe_change(mem, all[i].row.service, "is registered as", all[i].row.name)};
         if (ack->kind != ACK_KIND_HERE)
-            confirm_one(c, &rows, t, &all[i].id);
+            add_row_to_confirm(c, &rows, t, &all[i].id);
     }
     registered_endpoints_encode(&out, &reply);
     confirm_respond(c, t, in, ack, &rows, WIRE_REGISTERED_ENDPOINTS, buf_bytes(&out));
@@ -407,9 +410,9 @@ void registrar_register_all(struct endpoint_set *ep, struct context *c, struct t
 }
 
 /* If this host has no such registration, sends an error response and returns NULL. */
-static struct registration *registrar_find(struct endpoint_set *ep, struct context *c,
-                                           struct turn *t, const struct incoming *in,
-                                           const struct ulid *id, struct bytes name)
+static struct registration *find_or_fail(struct endpoint_set *ep, struct context *c, struct turn *t,
+                                         const struct incoming *in, const struct ulid *id,
+                                         struct bytes name)
 {
     struct registration *existing = registrations_find(ep, c, id);
 
@@ -452,7 +455,7 @@ void registrar_deregister(struct endpoint_set *ep, struct context *c, struct tur
         return;
     }
     struct ulid id = registrar_id(request.name);
-    const struct registration *existing = registrar_find(ep, c, t, in, &id, request.name);
+    const struct registration *existing = find_or_fail(ep, c, t, in, &id, request.name);
 
     if (existing)
         registrar_delete(ep, c, t, in, &request.ack, existing, &mem);
@@ -470,9 +473,9 @@ struct check_ref { /* The registration and check that a request refers to. */
 };
 
 /* The registration's name in "service:NAME", for a client that names only the check. */
-static struct bytes name_in(struct bytes check)
+static struct bytes name_from_check_id(struct bytes check)
 {
-    struct bytes own = bytes_str(CHECKLIST_OWN);
+    struct bytes own = bytes_str(CHECKLIST_OWN_PREFIX);
 
     return bytes_starts(check, own) ? bytes_of(check.data + own.len, check.len - own.len)
                                     : (struct bytes){0};
@@ -482,7 +485,7 @@ const struct registration *registrar_resolve(const struct endpoint_set *ep, cons
                                              struct bytes name, struct bytes check)
 {
     const struct ulid *owner = name.len ? NULL : check_ttl_find(ep, check);
-    struct ulid id = owner ? *owner : registrar_id(name.len ? name : name_in(check));
+    struct ulid id = owner ? *owner : registrar_id(name.len ? name : name_from_check_id(check));
 
     return registrations_find(ep, c, &id);
 }
@@ -493,13 +496,13 @@ static int resolve_check(struct endpoint_set *ep, struct context *c, struct turn
 {
     const struct ulid *owner = name.len ? NULL : check_ttl_find(ep, check);
 
-    if (!name.len && !owner && !name_in(check).len) {
+    if (!name.len && !owner && !name_from_check_id(check).len) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "this host has no check " BYTES_FMT,
                   BYTES_ARG(check));
         return 1;
     }
-    ret->id = owner ? *owner : registrar_id(name.len ? name : name_in(check));
-    ret->existing = registrar_find(ep, c, t, in, &ret->id, name.len ? name : check);
+    ret->id = owner ? *owner : registrar_id(name.len ? name : name_from_check_id(check));
+    ret->existing = find_or_fail(ep, c, t, in, &ret->id, name.len ? name : check);
     if (!ret->existing)
         return 1;
     ret->row = *registration_read(ret->existing, mem);
@@ -513,15 +516,15 @@ static int resolve_check(struct endpoint_set *ep, struct context *c, struct turn
 /* Returns the reported check. A registration without checks gets its own check with the first report. If there is no
  * such check, sends an error response and returns NULL. */
 static struct endpoint_check *find_reported_check(struct turn *t, const struct incoming *in,
-                                                  struct check_ref *w, struct arena *mem)
+                                                  struct check_ref *ref, struct arena *mem)
 {
-    struct endpoint_check *check = checklist_find(&w->list, w->check);
+    struct endpoint_check *check = checklist_find(&ref->list, ref->check);
 
-    if (!check && !w->list.n && bytes_equal(w->check, checklist_own_id(w->row.name, mem)))
-        check = checklist_add(&w->list, &(struct endpoint_check){.id = w->check});
+    if (!check && !ref->list.n && bytes_equal(ref->check, checklist_own_id(ref->row.name, mem)))
+        check = checklist_add(&ref->list, &(struct endpoint_check){.id = ref->check});
     if (!check)
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, BYTES_FMT " has no check " BYTES_FMT,
-                  BYTES_ARG(w->row.name), BYTES_ARG(w->check));
+                  BYTES_ARG(ref->row.name), BYTES_ARG(ref->check));
     return check;
 }
 
@@ -529,11 +532,11 @@ static void apply_report(struct endpoint_set *ep, struct context *c, struct turn
                          const struct incoming *in, const struct report_endpoint *request,
                          struct arena *mem)
 {
-    struct check_ref w;
+    struct check_ref ref;
 
-    if (resolve_check(ep, c, t, in, request->name, request->check, &w, mem))
+    if (resolve_check(ep, c, t, in, request->name, request->check, &ref, mem))
         return;
-    struct endpoint_check *check = find_reported_check(t, in, &w, mem);
+    struct endpoint_check *check = find_reported_check(t, in, &ref, mem);
 
     if (!check)
         return;
@@ -545,8 +548,8 @@ static void apply_report(struct endpoint_set *ep, struct context *c, struct turn
     check->health = request->health;
     check->output = request->output;
     check_ttl_renew(ep, c, t, check);
-    checklist_put(&w.row, &w.list, mem);
-    registrar_write(ep, c, t, in, &request->ack, &w.id, &w.row, w.existing,
+    checklist_store(&ref.row, &ref.list, mem);
+    registrar_write(ep, c, t, in, &request->ack, &ref.id, &ref.row, ref.existing,
                     endpoint_health_name(request->health), mem);
 }
 
@@ -567,46 +570,46 @@ void registrar_report(struct endpoint_set *ep, struct context *c, struct turn *t
 /* ---- adding and removing checks ---- */
 
 /* Adds or replaces the check, keeping the results of a replaced one. Returns false if the list is full. */
-static bool put_check(struct check_ref *w, const struct check_endpoint *request)
+static bool put_check(struct check_ref *ref, const struct check_endpoint *request)
 {
-    const struct endpoint_check *was = checklist_find(&w->list, w->check);
+    const struct endpoint_check *was = checklist_find(&ref->list, ref->check);
     struct endpoint_check check = {
-        .id = w->check,
+        .id = ref->check,
         .name = request->label,
         .notes = request->notes,
         .ttl_ms = request->ttl_ms,
         .plan = request->plan,
-        .reap_ms = w->row.service.len ? request->reap_ms : 0,
+        .reap_ms = ref->row.service.len ? request->reap_ms : 0,
         .health = was ? was->health : request->health,
         .output = was ? was->output : (struct bytes){0},
     };
 
-    return checklist_add(&w->list, &check) != NULL;
+    return checklist_add(&ref->list, &check) != NULL;
 }
 
 static void remove_check(struct endpoint_set *ep, struct context *c, struct turn *t,
                          const struct incoming *in, const struct check_endpoint *request,
-                         struct check_ref *w, struct arena *mem)
+                         struct check_ref *ref, struct arena *mem)
 {
-    if (!checklist_find(&w->list, w->check)) {
+    if (!checklist_find(&ref->list, ref->check)) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, BYTES_FMT " has no check " BYTES_FMT,
-                  BYTES_ARG(w->row.name), BYTES_ARG(w->check));
+                  BYTES_ARG(ref->row.name), BYTES_ARG(ref->check));
         return;
     }
-    checklist_remove(&w->list, w->check);
-    if (!w->row.service.len && !w->list.n) {
-        registrar_delete(ep, c, t, in, &request->ack, w->existing, mem);
+    checklist_remove(&ref->list, ref->check);
+    if (!ref->row.service.len && !ref->list.n) {
+        registrar_delete(ep, c, t, in, &request->ack, ref->existing, mem);
         return;
     }
-    checklist_put(&w->row, &w->list, mem);
-    registrar_write(ep, c, t, in, &request->ack, &w->id, &w->row, w->existing,
+    checklist_store(&ref->row, &ref->list, mem);
+    registrar_write(ep, c, t, in, &request->ack, &ref->id, &ref->row, ref->existing,
                     "is no longer checked as", mem);
 }
 
 /* Selects this host's list of checks, which may not exist yet. Host checks have no reap time. */
-static void find_host(const struct endpoint_set *ep, const struct context *c,
-                      const struct check_endpoint *request, struct check_ref *ret,
-                      struct arena *mem)
+static void find_host_checks(const struct endpoint_set *ep, const struct context *c,
+                             const struct check_endpoint *request, struct check_ref *ret,
+                             struct arena *mem)
 {
     *ret = (struct check_ref){.check = request->check};
     ret->existing = registrations_find(ep, c, &ret->id);
@@ -619,35 +622,36 @@ static void apply_check_request(struct endpoint_set *ep, struct context *c, stru
                                 const struct incoming *in, const struct check_endpoint *request,
                                 struct arena *mem)
 {
-    bool gone = !request->ttl_ms && !request->plan;
+    bool is_removal = !request->ttl_ms && !request->plan;
     struct refusal error = {0};
-    struct check_ref w;
+    struct check_ref ref;
 
-    if (!request->name.len && !gone)
-        find_host(ep, c, request, &w, mem);
-    else if (resolve_check(ep, c, t, in, request->name, request->check, &w, mem))
+    if (!request->name.len && !is_removal)
+        find_host_checks(ep, c, request, &ref, mem);
+    else if (resolve_check(ep, c, t, in, request->name, request->check, &ref, mem))
         return;
-    if (gone) {
-        remove_check(ep, c, t, in, request, &w, mem);
+    if (is_removal) {
+        remove_check(ep, c, t, in, request, &ref, mem);
         return;
     }
-    if (put_check(&w, request)) {
-        checklist_put(&w.row, &w.list, mem);
-        error = validate_registration(ep, c, t, &w.row, w.existing, /* more= */ 1);
+    if (put_check(&ref, request)) {
+        checklist_store(&ref.row, &ref.list, mem);
+        error = validate_registration(ep, c, t, &ref.row, ref.existing, /* batch_n= */ 1);
     } else {
         error = bad_request(CHECKLIST_FULL);
     }
     if (!error.why)
-        error = validate_checks(ep, c, &w.id, &w.row, mem);
+        error = validate_checks(ep, c, &ref.id, &ref.row, mem);
     if (error.why) {
         turn_fail(t, in, error.code, "%s", error.why);
         return;
     }
-    for (uint32_t i = 0; i < w.row.checks_n; i++) {
-        if (bytes_equal(w.row.checks[i].id, w.check))
-            check_ttl_renew(ep, c, t, &w.row.checks[i]);
+    for (uint32_t i = 0; i < ref.row.checks_n; i++) {
+        if (bytes_equal(ref.row.checks[i].id, ref.check))
+            check_ttl_renew(ep, c, t, &ref.row.checks[i]);
     }
-    registrar_write(ep, c, t, in, &request->ack, &w.id, &w.row, w.existing, "is checked as", mem);
+    registrar_write(ep, c, t, in, &request->ack, &ref.id, &ref.row, ref.existing, "is checked as",
+                    mem);
 }
 
 void registrar_check(struct endpoint_set *ep, struct context *c, struct turn *t,
@@ -679,7 +683,7 @@ static struct bytes previous_address(const struct context *c)
 static bool follows_host_address(const struct context *c, const struct registration_row *row,
                                  struct bytes previous)
 {
-    return row->service.len && bytes_equal(row->addr, previous) && !registration_is_foreign(row) &&
+    return row->service.len && bytes_equal(row->addr, previous) && !registration_is_external(row) &&
            !(row->fixed && hostaddr_has(&c->host, previous));
 }
 
@@ -688,13 +692,13 @@ static bool follows_host_address(const struct context *c, const struct registrat
 static void update_address(struct endpoint_set *ep, struct context *c, struct turn *t,
                            const struct ulid *id, struct registration_row *row, struct arena *mem)
 {
-    bool named = !bytes_equal(row->name, registrar_name(row, mem));
+    bool named = !bytes_equal(row->name, registrar_default_name(row, mem));
     struct buf value = {0};
     struct ulid to = *id;
 
     row->addr = bytes_str(c->host.advertised);
     if (!named) {
-        row->name = registrar_name(row, mem);
+        row->name = registrar_default_name(row, mem);
         to = registrar_id(row->name);
         (void)registrations_delete(ep, c, t, id);
     }
@@ -708,7 +712,7 @@ static void update_address(struct endpoint_set *ep, struct context *c, struct tu
 }
 
 /* Collects the ids first, because writing and deleting rows invalidates the iteration. */
-void registrar_move(struct endpoint_set *ep, struct context *c, struct turn *t)
+void registrar_update_addresses(struct endpoint_set *ep, struct context *c, struct turn *t)
 {
     struct bytes previous = previous_address(c), self = ulid_bytes(&c->self);
     struct arena mem = {0};
@@ -722,7 +726,7 @@ void registrar_move(struct endpoint_set *ep, struct context *c, struct turn *t)
     for (; row && n < ep->registrations.local_n; row = state_next(t->state, row, self)) {
         struct ulid node;
 
-        n += instance_key(row->key, &node, &ids[n]);
+        n += instance_key_parse(row->key, &node, &ids[n]);
     }
     for (uint32_t i = 0; i < n; i++) {
         const struct registration *r = registrations_find(ep, c, &ids[i]);

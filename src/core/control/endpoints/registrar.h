@@ -16,7 +16,7 @@ struct registration;
 struct ulid registrar_id(struct bytes name);
 /* Returns the default name, service@addr[:port]. The id derives from it, so the format must not change: IPv6
  * addresses have no brackets. */
-struct bytes registrar_name(const struct registration_row *row, struct arena *mem);
+struct bytes registrar_default_name(const struct registration_row *row, struct arena *mem);
 /* Finds a local registration by name or, if `name` is empty, by the ID of one of its checks. Returns NULL if there
  * is none. */
 const struct registration *registrar_resolve(const struct endpoint_set *ep, const struct context *c,
@@ -40,6 +40,6 @@ void registrar_deregister(struct endpoint_set *ep, struct context *c, struct tur
  * address, since it would otherwise be unreachable. While the host still has it, the registration is unchanged.
  * Call it at the start, once the stored members and this host's registrations are loaded.
  */
-void registrar_move(struct endpoint_set *ep, struct context *c, struct turn *t);
+void registrar_update_addresses(struct endpoint_set *ep, struct context *c, struct turn *t);
 
 #endif

@@ -30,7 +30,7 @@ const struct ulid *registration_id(const struct registration *r)
 
 struct bytes registration_service(const struct registration *r)
 {
-    return bytes_of(content_value(r->content).data + r->service_at, r->service_len);
+    return bytes_of(content_value(r->content).data + r->service_offset, r->service_len);
 }
 
 const struct registration_row *registration_read(const struct registration *r, struct arena *mem)
@@ -53,7 +53,7 @@ TREE_FUNCTIONS(due_tree, registration_due, by_time, compare_due)
 
 /* ---- the index ---- */
 
-static kith_time due_of(const struct registration *r)
+static kith_time deadline_of(const struct registration *r)
 {
     return r->due ? r->due->at_us : KITH_NEVER;
 }
@@ -67,17 +67,17 @@ static void free_registration(struct registration *r)
     content_release(c);
 }
 
-static struct sorted_list_pos place_in_service(const struct registrations *all,
+static struct sorted_list_pos find_service_pos(const struct registrations *all,
                                                const struct registration *r)
 {
     struct registration_search wanted = {.order = registration_order_of_hash(r->service_hash),
                                          .service = registration_service(r),
                                          .key = content_key(r->content)};
 
-    return sorted_list_from(&all->services, &registrations_by_service, &wanted);
+    return sorted_list_seek(&all->services, &registrations_by_service, &wanted);
 }
 
-static bool is_host(const struct registration *r)
+static bool is_host_checks(const struct registration *r)
 {
     return ulid_is_zero(registration_id(r));
 }
@@ -86,30 +86,29 @@ static bool is_host(const struct registration *r)
 static void touch_lookups(struct endpoint_set *ep, const struct registration *r)
 {
     if (r->service_len)
-        lookup_changes_service(&ep->lookups.changes, registration_service(r));
+        lookup_changes_add_name(&ep->lookups.changes, registration_service(r));
     else
-        lookup_changes_member(&ep->lookups.changes,
-                              is_host(r) ? registration_node(r) : registration_id(r));
+        lookup_changes_add_member(&ep->lookups.changes,
+                                  is_host_checks(r) ? registration_node(r) : registration_id(r));
 }
 
 /* `pos` is the position from find_key(). */
-static void index_add(struct registrations *all, struct registration *r,
-                      struct sorted_list_pos place)
+static void index_add(struct registrations *all, struct registration *r, struct sorted_list_pos pos)
 {
-    all->hosts += is_host(r);
-    sorted_list_insert(&all->all, &registrations_by_key, place, r);
-    sorted_list_insert(&all->services, &registrations_by_service, place_in_service(all, r), r);
+    all->hosts += is_host_checks(r);
+    sorted_list_insert(&all->all, &registrations_by_key, pos, r);
+    sorted_list_insert(&all->services, &registrations_by_service, find_service_pos(all, r), r);
 }
 
 static void index_remove(struct registrations *all, struct registration *r,
-                         struct sorted_list_pos place, const struct ulid *self)
+                         struct sorted_list_pos pos, const struct ulid *self)
 {
-    sorted_list_remove(&all->all, &registrations_by_key, place);
-    sorted_list_remove(&all->services, &registrations_by_service, place_in_service(all, r));
+    sorted_list_remove(&all->all, &registrations_by_key, pos);
+    sorted_list_remove(&all->services, &registrations_by_service, find_service_pos(all, r));
     if (r->due)
         TREE_REMOVE(due_tree, &all->due, r->due);
     all->local_n -= ulid_equal(registration_node(r), self);
-    all->hosts -= is_host(r);
+    all->hosts -= is_host_checks(r);
     free_registration(r);
 }
 
@@ -131,7 +130,7 @@ static struct registration *find_key(const struct endpoint_set *ep, struct bytes
     const struct sorted_list *all = &ep->registrations.all;
     struct registration_search wanted = {.order = registration_order_of_key(key), .key = key};
 
-    *ret_place = sorted_list_from(all, &registrations_by_key, &wanted);
+    *ret_place = sorted_list_seek(all, &registrations_by_key, &wanted);
     struct registration *r = sorted_list_at(all, *ret_place);
 
     return r && bytes_equal(content_key(r->content), key) ? r : NULL;
@@ -141,9 +140,9 @@ struct registration *registrations_find(const struct endpoint_set *ep, const str
                                         const struct ulid *id)
 {
     struct ulid key[2] = {c->self, *id};
-    struct sorted_list_pos place;
+    struct sorted_list_pos pos;
 
-    return find_key(ep, bytes_of(key, sizeof(key)), &place);
+    return find_key(ep, bytes_of(key, sizeof(key)), &pos);
 }
 
 /* Returns NULL if the row is malformed. */
@@ -152,7 +151,7 @@ new_registration(const struct row *row, struct registration_row *ret_decoded, st
 {
     struct ulid node, id;
 
-    if (!instance_key(row->key, &node, &id))
+    if (!instance_key_parse(row->key, &node, &id))
         return NULL;
     wire_decode_trusted(ret_decoded, &registration_row_struct, row->value, mem);
     const struct bytes service = ret_decoded->service;
@@ -164,7 +163,7 @@ new_registration(const struct row *row, struct registration_row *ret_decoded, st
     struct registration *r = content_alloc_extra(c, sizeof(*r));
 
     r->content = c;
-    r->service_at = (uint16_t)at;
+    r->service_offset = (uint16_t)at;
     r->service_len = (uint8_t)ret_decoded->service.len;
     r->service_hash = registration_hash(ret_decoded->service) & INT32_MAX;
     r->ports_n = (uint8_t)ret_decoded->ports_n;
@@ -186,8 +185,8 @@ static bool has_lapsed(const struct registration *r)
     return lapsed;
 }
 
-static void set_due(struct endpoint_set *ep, struct context *c, struct registration *r,
-                    kith_time at_us)
+static void set_deadline(struct endpoint_set *ep, struct context *c, struct registration *r,
+                         kith_time at_us)
 {
     struct due_tree *tree = &ep->registrations.due;
 
@@ -211,7 +210,7 @@ static void restart_timer(struct endpoint_set *ep, struct context *c, const stru
 {
     uint32_t timeout_ms = registration_is_lapsed(decoded) ? decoded->reap_ms : decoded->ttl_ms;
 
-    set_due(ep, c, r, timeout_ms ? t->now_us + timeout_ms * KITH_MS : KITH_NEVER);
+    set_deadline(ep, c, r, timeout_ms ? t->now_us + timeout_ms * KITH_MS : KITH_NEVER);
 }
 
 void registrations_renew(struct endpoint_set *ep, struct context *c, const struct turn *t,
@@ -230,7 +229,7 @@ static void track_local(struct endpoint_set *ep, struct context *c, const struct
 {
     ep->registrations.local_n++;
     if (reap_us && registration_is_lapsed(decoded))
-        set_due(ep, c, r, *reap_us);
+        set_deadline(ep, c, r, *reap_us);
     else
         restart_timer(ep, c, t, r, decoded);
 }
@@ -280,19 +279,19 @@ static void touch_host(struct endpoint_set *ep, struct context *c, const struct 
     if (health_of(old) == health_of(r))
         return;
     NAMES_FOREACH(n, &c->catalog)
-    lookup_changes_service(&ep->lookups.changes, content_key(n));
+    lookup_changes_add_name(&ep->lookups.changes, content_key(n));
     registrations_touch_node(ep, c, node);
 }
 
 /* Removes the previous version of a registration, at `pos`. Returns its deadline. */
 static kith_time remove_old(struct endpoint_set *ep, struct context *c, struct registration *old,
-                            struct sorted_list_pos place, bool *ret_lapsed)
+                            struct sorted_list_pos pos, bool *ret_lapsed)
 {
-    kith_time due_us = due_of(old);
+    kith_time due_us = deadline_of(old);
 
     *ret_lapsed = is_own(c, old) && has_lapsed(old);
     touch_lookups(ep, old);
-    index_remove(&ep->registrations, old, place, &c->self);
+    index_remove(&ep->registrations, old, pos, &c->self);
     return due_us;
 }
 
@@ -301,22 +300,22 @@ void registrations_on_row(struct endpoint_set *ep, struct context *c, const stru
 {
     struct arena mem = {0};
     struct registration_row decoded;
-    struct sorted_list_pos place;
-    struct registration *r, *old = find_key(ep, row->key, &place);
+    struct sorted_list_pos pos;
+    struct registration *r, *old = find_key(ep, row->key, &pos);
     bool lapsed = false;
 
     if (old && !(row->flags & ROW_TOMBSTONE) && old->content->digest.hash == row->hash)
         return;
     r = row->flags & ROW_TOMBSTONE ? NULL : new_registration(row, &decoded, &mem);
     update_checks(ep, c, t, old, r);
-    if ((old && is_host(old)) || (r && is_host(r)))
+    if ((old && is_host_checks(old)) || (r && is_host_checks(r)))
         touch_host(ep, c, registration_node(old ? old : r), old, r);
-    kith_time due_us = old ? remove_old(ep, c, old, place, &lapsed) : KITH_NEVER;
+    kith_time due_us = old ? remove_old(ep, c, old, pos, &lapsed) : KITH_NEVER;
 
     if (r && old)
-        (void)find_key(ep, row->key, &place); /* The removal may have invalidated `pos`. */
+        (void)find_key(ep, row->key, &pos); /* The removal may have invalidated `pos`. */
     if (r) {
-        index_add(&ep->registrations, r, place);
+        index_add(&ep->registrations, r, pos);
         touch_lookups(ep, r);
     }
     if (r && is_own(c, r))
@@ -325,32 +324,32 @@ void registrations_on_row(struct endpoint_set *ep, struct context *c, const stru
     arena_deinit(&mem);
 }
 
-static const struct registration *
-next_of_node(const struct endpoint_set *ep, const struct ulid *node, struct sorted_list_pos place)
+static const struct registration *next_of_node(const struct endpoint_set *ep,
+                                               const struct ulid *node, struct sorted_list_pos pos)
 {
     const struct sorted_list *all = &ep->registrations.all;
     uint64_t order = registration_order_of_key(ulid_bytes(node)) >> 32;
     const struct registration *r;
 
-    while ((r = sorted_list_at(all, place)) != NULL &&
+    while ((r = sorted_list_at(all, pos)) != NULL &&
            registration_order_of_key(content_key(r->content)) >> 32 == order &&
            !ulid_equal(registration_node(r), node))
-        place = sorted_list_next(all, place);
+        pos = sorted_list_next(all, pos);
     return r && ulid_equal(registration_node(r), node) ? r : NULL;
 }
 
-const struct registration *registrations_first(const struct endpoint_set *ep,
-                                               const struct ulid *node)
+const struct registration *registrations_first_on_node(const struct endpoint_set *ep,
+                                                       const struct ulid *node)
 {
     struct registration_search first = {.order = registration_order_of_key(ulid_bytes(node)),
                                         .key = ulid_bytes(node)};
 
     return next_of_node(ep, node,
-                        sorted_list_from(&ep->registrations.all, &registrations_by_key, &first));
+                        sorted_list_seek(&ep->registrations.all, &registrations_by_key, &first));
 }
 
-const struct registration *registrations_after(const struct endpoint_set *ep,
-                                               const struct registration *r)
+const struct registration *registrations_next_on_node(const struct endpoint_set *ep,
+                                                      const struct registration *r)
 {
     const struct sorted_list *all = &ep->registrations.all;
     struct bytes key = content_key(r->content);
@@ -358,14 +357,14 @@ const struct registration *registrations_after(const struct endpoint_set *ep,
 
     return next_of_node(
         ep, registration_node(r),
-        sorted_list_next(all, sorted_list_from(all, &registrations_by_key, &wanted)));
+        sorted_list_next(all, sorted_list_seek(all, &registrations_by_key, &wanted)));
 }
 
 void registrations_touch_node(struct endpoint_set *ep, struct context *c, const struct ulid *node)
 {
-    const struct registration *r = registrations_first(ep, node);
+    const struct registration *r = registrations_first_on_node(ep, node);
 
-    for (; r; r = registrations_after(ep, r))
+    for (; r; r = registrations_next_on_node(ep, r))
         touch_lookups(ep, r);
     checkrun_touch_aliases(ep, c);
 }
@@ -375,8 +374,8 @@ void registrations_touch_all(struct endpoint_set *ep)
     const struct sorted_list *all = &ep->registrations.services;
     const struct registration *r;
 
-    for (struct sorted_list_pos place = {0}; (r = sorted_list_at(all, place)) != NULL;
-         place = sorted_list_next(all, place))
+    for (struct sorted_list_pos pos = {0}; (r = sorted_list_at(all, pos)) != NULL;
+         pos = sorted_list_next(all, pos))
         touch_lookups(ep, r);
 }
 
@@ -387,7 +386,7 @@ struct registrations_walk registrations_of(const struct endpoint_set *ep, const 
         .order = registration_order_of_hash(registration_hash(service)), .service = service};
     struct registrations_walk walk = {.ep = ep, .c = c, .service = service};
 
-    walk.next = sorted_list_from(&ep->registrations.services, &registrations_by_service, &wanted);
+    walk.next = sorted_list_seek(&ep->registrations.services, &registrations_by_service, &wanted);
     return walk;
 }
 
@@ -407,7 +406,8 @@ const struct registration *registrations_next(struct registrations_walk *walk)
     return NULL;
 }
 
-bool registrations_any(const struct endpoint_set *ep, const struct context *c, struct bytes service)
+bool registrations_has_any(const struct endpoint_set *ep, const struct context *c,
+                           struct bytes service)
 {
     struct registrations_walk walk = registrations_of(ep, c, service);
 
@@ -420,13 +420,13 @@ bool registrations_any(const struct endpoint_set *ep, const struct context *c, s
 static const struct registration *find_host(const struct endpoint_set *ep, const struct ulid *node)
 {
     struct ulid key[2] = {*node};
-    struct sorted_list_pos place;
+    struct sorted_list_pos pos;
 
-    return ep->registrations.hosts ? find_key(ep, bytes_of(key, sizeof(key)), &place) : NULL;
+    return ep->registrations.hosts ? find_key(ep, bytes_of(key, sizeof(key)), &pos) : NULL;
 }
 
-const struct registration_row *registrations_host(const struct endpoint_set *ep,
-                                                  const struct ulid *node, struct arena *mem)
+const struct registration_row *registrations_host_checks(const struct endpoint_set *ep,
+                                                         const struct ulid *node, struct arena *mem)
 {
     const struct registration *r = find_host(ep, node);
 
@@ -460,7 +460,7 @@ struct bytes registration_meta(const struct registration_row *row, const char *n
     return (struct bytes){0};
 }
 
-bool registration_is_foreign(const struct registration_row *row)
+bool registration_is_external(const struct registration_row *row)
 {
     return registration_meta(row, LOOKUP_META_HOST).len > 0;
 }
@@ -488,7 +488,7 @@ static void expire_registration(struct endpoint_set *ep, struct context *c, stru
     arena_deinit(&mem);
 }
 
-kith_time registrations_settle(struct endpoint_set *ep, struct context *c, struct turn *t)
+kith_time registrations_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t)
 {
     struct registration_due *due;
 

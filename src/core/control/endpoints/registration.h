@@ -45,7 +45,7 @@ struct registration_due; /* The expiry timer of a local registration. */
 struct registration {
     struct content *content;      /* A reference to the row, whose key is node and id. */
     struct registration_due *due; /* NULL if no timer is running. */
-    uint16_t service_at;          /* Offset of the service's name in the row's value. */
+    uint16_t service_offset;      /* Offset of the service's name in the row's value. */
     uint8_t service_len;
     uint8_t ports_n;
     uint32_t service_hash : 31;  /* Hash of the service's name. */
@@ -78,13 +78,13 @@ void registrations_touch_node(struct endpoint_set *ep, struct context *c, const 
 /* Schedules all registrations for publication. */
 void registrations_touch_all(struct endpoint_set *ep);
 /* Deletes this host's expired registrations, or marks them critical. Returns the next deadline. */
-kith_time registrations_settle(struct endpoint_set *ep, struct context *c, struct turn *t);
+kith_time registrations_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t);
 
 /* Iterate over a node's registrations in order of id. Return NULL at the end. */
-const struct registration *registrations_first(const struct endpoint_set *ep,
-                                               const struct ulid *node);
-const struct registration *registrations_after(const struct endpoint_set *ep,
-                                               const struct registration *r);
+const struct registration *registrations_first_on_node(const struct endpoint_set *ep,
+                                                       const struct ulid *node);
+const struct registration *registrations_next_on_node(const struct endpoint_set *ep,
+                                                      const struct registration *r);
 
 /* Iterates over the visible registrations of a service, in order of node and id. No registration may be added or
  * removed meanwhile. */
@@ -100,12 +100,13 @@ struct registrations_walk registrations_of(const struct endpoint_set *ep, const 
                                            struct bytes service);
 const struct registration *registrations_next(struct registrations_walk *walk);
 /* Whether the service has a visible registration. */
-bool registrations_any(const struct endpoint_set *ep, const struct context *c,
-                       struct bytes service);
+bool registrations_has_any(const struct endpoint_set *ep, const struct context *c,
+                           struct bytes service);
 
 /* Returns the row with a host's checks, decoded into mem, or NULL. */
-const struct registration_row *registrations_host(const struct endpoint_set *ep,
-                                                  const struct ulid *node, struct arena *mem);
+const struct registration_row *registrations_host_checks(const struct endpoint_set *ep,
+                                                         const struct ulid *node,
+                                                         struct arena *mem);
 /* Returns the worst result of the host's checks, which caps the health of its endpoints. */
 enum endpoint_health registrations_host_health(const struct endpoint_set *ep,
                                                const struct ulid *node);
@@ -117,7 +118,7 @@ const struct registration_row *registrations_external_host(const struct endpoint
 /* Returns a value of the row's meta; empty if the key is absent. */
 struct bytes registration_meta(const struct registration_row *row, const char *name);
 /* Whether the registration is for an external host, to which the responsible member's host checks do not apply. */
-bool registration_is_foreign(const struct registration_row *row);
+bool registration_is_external(const struct registration_row *row);
 
 /* ---- for registrar.h: this host's registrations ---- */
 

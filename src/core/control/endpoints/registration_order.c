@@ -3,7 +3,7 @@
 #include "core/state/content.h"
 #include "core/state/hash.h"
 
-static uint32_t number_at(const uint8_t *b)
+static uint32_t load_big_endian32(const uint8_t *b)
 {
     return (uint32_t)b[0] << 24 | (uint32_t)b[1] << 16 | (uint32_t)b[2] << 8 | b[3];
 }
@@ -12,9 +12,9 @@ static uint32_t number_at(const uint8_t *b)
 uint64_t registration_order_of_key(struct bytes key)
 {
     const struct ulid *id = (const struct ulid *)(const void *)key.data;
-    uint64_t node = number_at(id->b + sizeof(id->b) - sizeof(uint32_t));
+    uint64_t node = load_big_endian32(id->b + sizeof(id->b) - sizeof(uint32_t));
 
-    return node << 32 | (key.len > sizeof(*id) ? number_at(id[1].b) : 0);
+    return node << 32 | (key.len > sizeof(*id) ? load_big_endian32(id[1].b) : 0);
 }
 
 #define HASH_BITS 31 /* The width of registration.service_hash. */

@@ -44,7 +44,7 @@ static struct bytes relay_server_name(struct bytes service, const struct ulid *t
 
     buf_append(&text, service.data, service.len);
     buf_byte(&text, '.');
-    mesh_identity_name(&text, &(struct mesh_identity){bytes_str("gate"), *to, 0}, to);
+    mesh_identity_write_name(&text, &(struct mesh_identity){bytes_str("gate"), *to, 0}, to);
     struct bytes ret = arena_bytes(mem, buf_bytes(&text));
 
     buf_deinit(&text);
@@ -79,8 +79,9 @@ static const struct lookup_endpoint *list_unmeshed(const struct lookup_service *
 }
 
 /* ret->gates lists the endpoints that the mesh uses instead of those of the lookup entry. */
-bool relayed_mesh(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
-                  const struct lookup_service *entry, struct lookup_mesh *ret, struct arena *mem)
+bool relayed_fill_mesh(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
+                       const struct lookup_service *entry, struct lookup_mesh *ret,
+                       struct arena *mem)
 {
     const struct relayed *r = &ep->relayed;
     struct bytes name = entry->name;
@@ -111,8 +112,8 @@ bool relayed_mesh(const struct endpoint_set *ep, const struct context *c, const 
 
 /* Lists only this cluster's endpoints. Lookups may contain remote ones instead, but the mesh reaches those through
  * gateways. */
-static void list_own(const struct endpoint_set *ep, const struct context *c,
-                     struct lookup_mesh *ret, struct arena *mem)
+static void list_local_endpoints(const struct endpoint_set *ep, const struct context *c,
+                                 struct lookup_mesh *ret, struct arena *mem)
 {
     /* A placeholder: without a port, it yields no server. */
     static const struct lookup_endpoint placeholder;
@@ -123,19 +124,20 @@ static void list_own(const struct endpoint_set *ep, const struct context *c,
     ret->gates_n = own.endpoints_n ? own.endpoints_n : 1;
 }
 
-void relayed_fallback(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
-                      const struct service_spec *spec, struct lookup_mesh *ret, struct arena *mem)
+void relayed_set_fallback(const struct endpoint_set *ep, const struct context *c,
+                          const struct turn *t, const struct service_spec *spec,
+                          struct lookup_mesh *ret, struct arena *mem)
 {
     struct bytes first = {0};
 
     /* `abroad` holds the service's cross-cluster settings. */
     if (!spec->abroad.failover_n)
         return;
-    list_own(ep, c, ret, mem);
+    list_local_endpoints(ep, c, ret, mem);
     if (!ret->spec.fallback.len && !ret->spec.answer.status)
-        first = failover_first(ep, t, spec, mem);
+        first = failover_first_target(ep, t, spec, mem);
     /* This assigns the remote service an address. */
-    if (!first.len || !mesh_number(c->mesh, first))
+    if (!first.len || !mesh_ensure_number(c->mesh, first))
         return;
     char *name = arena_str(mem, first);
 
@@ -149,10 +151,10 @@ void relayed_touch(struct endpoint_set *ep, const struct context *c)
 
     while ((name = mesh_addresses_next(c->mesh, name)).len) {
         if (memchr(name.data, '@', name.len))
-            lookup_changes_service(&ep->lookups.changes, name);
+            lookup_changes_add_name(&ep->lookups.changes, name);
     }
     for (uint32_t i = 0; i < ep->relayed.served_n; i++)
-        lookup_changes_service(&ep->lookups.changes, ep->relayed.served[i]);
+        lookup_changes_add_name(&ep->lookups.changes, ep->relayed.served[i]);
 }
 
 bool relayed_touch_new(struct endpoint_set *ep, const struct context *c)
@@ -160,12 +162,12 @@ bool relayed_touch_new(struct endpoint_set *ep, const struct context *c)
     struct bytes name = {0};
     bool any = false;
 
-    if (!mesh_addresses_unsaved(c->mesh))
+    if (!mesh_addresses_has_unsaved(c->mesh))
         return false;
     while ((name = mesh_addresses_next(c->mesh, name)).len) {
         if (!memchr(name.data, '@', name.len))
             continue;
-        lookup_changes_service(&ep->lookups.changes, name);
+        lookup_changes_add_name(&ep->lookups.changes, name);
         any = true;
     }
     return any;

@@ -40,11 +40,13 @@ void relayed_deinit(struct relayed *r);
 
 /* Builds the mesh entry for a cross-cluster service. Returns false if the service is called neither from nor through
  * this host. */
-bool relayed_mesh(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
-                  const struct lookup_service *entry, struct lookup_mesh *ret, struct arena *mem);
+bool relayed_fill_mesh(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
+                       const struct lookup_service *entry, struct lookup_mesh *ret,
+                       struct arena *mem);
 /* For a local service with `failover:` and no fallback, makes the first available remote cluster its mesh fallback. */
-void relayed_fallback(const struct endpoint_set *ep, const struct context *c, const struct turn *t,
-                      const struct service_spec *spec, struct lookup_mesh *ret, struct arena *mem);
+void relayed_set_fallback(const struct endpoint_set *ep, const struct context *c,
+                          const struct turn *t, const struct service_spec *spec,
+                          struct lookup_mesh *ret, struct arena *mem);
 /* Schedules all cross-cluster services for publication. */
 void relayed_touch(struct endpoint_set *ep, const struct context *c);
 /* After new mesh addresses were assigned, schedules the remote services for publication. Returns true if there are

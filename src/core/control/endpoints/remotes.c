@@ -17,9 +17,9 @@ void remotes_on_row(struct lookup_changes *l, const struct row *row)
         buf_append(&name, slash + 1, row->key.len - bridge - 1);
     buf_byte(&name, '@');
     buf_append(&name, row->key.data, bridge);
-    lookup_changes_service(l, buf_bytes(&name));
+    lookup_changes_add_name(l, buf_bytes(&name));
     if (slash) /* The local service of that name may fail over to it. */
-        lookup_changes_service(l, bytes_of(slash + 1, row->key.len - bridge - 1));
+        lookup_changes_add_name(l, bytes_of(slash + 1, row->key.len - bridge - 1));
     buf_deinit(&name);
 }
 
@@ -103,7 +103,7 @@ static struct lookup_endpoint to_lookup_endpoint(const struct remote_endpoint *e
                                     .health = e->health};
 }
 
-bool remotes_fill(const struct turn *t, struct lookup_service *ret, struct arena *mem)
+bool remotes_fill_lookup(const struct turn *t, struct lookup_service *ret, struct arena *mem)
 {
     size_t at = bridge_offset(ret->name);
     struct bytes bridge = bytes_of(ret->name.data + at, ret->name.len - at);

@@ -22,10 +22,10 @@ void remotes_touch_all(struct lookup_changes *l, const struct turn *t);
 
 /* Fills in the lookup entry for ret->name, SERVICE@BRIDGE. Returns false if the name has another form or the service
  * does not exist. */
-bool remotes_fill(const struct turn *t, struct lookup_service *ret, struct arena *mem);
+bool remotes_fill_lookup(const struct turn *t, struct lookup_service *ret, struct arena *mem);
 /* Returns the mesh protocol of SERVICE@BRIDGE, as its cluster exports it. */
 enum mesh_kind remotes_mesh_kind(const struct turn *t, struct bytes name);
-/* Lists the usable endpoints for display. Returns false as remotes_fill() does. */
+/* Lists the usable endpoints for display. Returns false as remotes_fill_lookup() does. */
 bool remotes_list(const struct turn *t, struct bytes name, struct endpoints *ret,
                   struct arena *mem);
 

@@ -11,28 +11,28 @@
 
 #define SIGNATURE_CONTEXT "kith bridge"
 /* Time for a new invitation to replicate to all gateways of its cluster. */
-#define INVITE_SPREAD (2 * KITH_SEC)
+#define INVITE_SYNC_TIME (2 * KITH_SEC)
 
 /* Builds the message that the token's key signs for a join. */
-static void write_claim(struct buf *out, const struct ulid *cluster, const struct key32 *issuer,
-                        const struct key32 *gate)
+static void write_join_message(struct buf *out, const struct ulid *cluster,
+                               const struct key32 *issuer, const struct key32 *gateway_key)
 {
     buf_append(out, cluster->b, sizeof(cluster->b));
     buf_append(out, issuer->b, sizeof(issuer->b));
-    buf_append(out, gate->b, sizeof(gate->b));
+    buf_append(out, gateway_key->b, sizeof(gateway_key->b));
 }
 
 /* Returns this cluster's gateway addresses: the configured ones, or else the members' own. */
-static uint32_t own_gateways(const struct context *c, const struct bridge *bridge,
-                             const struct bytes **ret, struct arena *mem)
+static uint32_t list_own_gateways(const struct context *c, const struct bridge *bridge,
+                                  const struct bytes **ret, struct arena *mem)
 {
     if (!bridge->row.own_n)
-        return gateways_own(c->catalog.members, ret, mem);
+        return gateways_list_own(c->catalog.members, ret, mem);
     *ret = bridge->row.own;
     return bridge->row.own_n;
 }
 
-static struct bytes own_certificate(struct bridges *b, struct turn *t, struct arena *mem)
+static struct bytes find_own_certificate(struct bridges *b, struct turn *t, struct arena *mem)
 {
     struct admission_row admission;
     struct wire_error err;
@@ -48,29 +48,29 @@ static struct bytes own_certificate(struct bridges *b, struct turn *t, struct ar
 }
 
 bool bridge_handshake_start(struct bridges *b, struct context *c, struct turn *t,
-                            const struct bridge *bridge, struct bridge_link *k)
+                            const struct bridge *bridge, struct bridge_link *link)
 {
     uint8_t proof[KEYS_SIGNATURE_BYTES];
     struct arena mem = {0};
-    struct curve_pair gate;
+    struct curve_pair gateway_keys;
     struct buf out = {0};
-    struct bridge_hello hello = {.certificate = own_certificate(b, t, &mem)};
-    bool ready = hello.certificate.len && bridges_gateway_keys(b, t, &gate);
+    struct bridge_hello hello = {.certificate = find_own_certificate(b, t, &mem)};
+    bool ready = hello.certificate.len && bridges_get_gateway_keys(b, t, &gateway_keys);
 
     struct residency_row own;
 
     if (ready) {
         residency_read(t, &own, &mem);
         hello.place = own.place;
-        hello.relay = relays_authority(b, t, &mem);
+        hello.relay = relays_make_ca(b, t, &mem);
         hello.issuer = t->ring->issuer;
-        hello.gateway = gate.public_key;
-        hello.gateways_n = own_gateways(c, bridge, &hello.gateways, &mem);
+        hello.gateway = gateway_keys.public_key;
+        hello.gateways_n = list_own_gateways(c, bridge, &hello.gateways, &mem);
         if (!key32_is_zero(&bridge->row.secret)) {
             struct sign_pair pair;
 
-            keys_sign_pair(&pair, &bridge->row.secret);
-            write_claim(&out, &t->post->cluster, &hello.issuer, &hello.gateway);
+            keys_make_sign_pair(&pair, &bridge->row.secret);
+            write_join_message(&out, &t->post->cluster, &hello.issuer, &hello.gateway);
             keys_sign(proof, SIGNATURE_CONTEXT, buf_bytes(&out), &pair);
             hello.invite = pair.public_key;
             hello.proof = bytes_of(proof, sizeof(proof));
@@ -78,8 +78,8 @@ bool bridge_handshake_start(struct bridges *b, struct context *c, struct turn *t
             keys_wipe(&pair, sizeof(pair));
         }
         bridge_hello_encode(&out, &hello);
-        bridge_link_send(t, k, WIRE_BRIDGE_HELLO, &out);
-        k->hello_us = t->now_us;
+        bridge_link_send(t, link, WIRE_BRIDGE_HELLO, &out);
+        link->hello_us = t->now_us;
     }
     buf_deinit(&out);
     arena_deinit(&mem);
@@ -111,7 +111,7 @@ static bool has_valid_proof(const struct bridge_hello *hello, const struct ulid 
 {
     struct buf claim = {0};
 
-    write_claim(&claim, cluster, &hello->issuer, &hello->gateway);
+    write_join_message(&claim, cluster, &hello->issuer, &hello->gateway);
     bool good = keys_verify(hello->proof, SIGNATURE_CONTEXT, buf_bytes(&claim), &hello->invite);
 
     buf_deinit(&claim);
@@ -135,7 +135,7 @@ static bool find_bridge(struct turn *t, const struct event_frame *e,
                         const struct bridge_hello *hello, const struct ulid *cluster,
                         struct bridge *ret, struct arena *mem)
 {
-    bool known = bridge_rows_of_cluster(t, cluster, ret, mem);
+    bool known = bridge_rows_find_cluster(t, cluster, ret, mem);
 
     if (known && key32_is_zero(&hello->invite))
         return true;
@@ -146,8 +146,8 @@ static bool find_bridge(struct turn *t, const struct event_frame *e,
                                 "there is a bridge between these two clusters already");
         return false;
     }
-    if (key32_is_zero(&hello->invite) || !bridge_rows_of_invite(t, &hello->invite, ret, mem)) {
-        bool ended = bridge_rows_ended(t, cluster) && key32_is_zero(&hello->invite);
+    if (key32_is_zero(&hello->invite) || !bridge_rows_find_invite(t, &hello->invite, ret, mem)) {
+        bool ended = bridge_rows_is_ended(t, cluster) && key32_is_zero(&hello->invite);
         const char *why = ended ? "the bridge was removed" : "no such bridge is known here";
 
         /* The invitation may not have reached this gateway yet. */
@@ -178,7 +178,8 @@ static bool is_certified(const struct event_frame *e, const struct envelope *fro
            ulid_equal(&facts.body.id, &from->sender);
 }
 
-static bool same_texts(const struct bytes *a, uint32_t a_n, const struct bytes *b, uint32_t b_n)
+static bool are_lists_equal(const struct bytes *a, uint32_t a_n, const struct bytes *b,
+                            uint32_t b_n)
 {
     uint32_t i = 0;
 
@@ -196,7 +197,7 @@ static void learn_gateways(struct bridge *b, const struct bytes *advertised, uin
     bool has_used = !used;
 
     for (uint32_t i = 0; i < advertised_n && n + 1 < BRIDGE_ROW_GATEWAYS_MAX_ITEMS; i++) {
-        struct bytes uri = gateways_uri(advertised[i], mem);
+        struct bytes uri = gateways_parse_uri(advertised[i], mem);
 
         if (uri.len)
             list[n++] = uri;
@@ -204,7 +205,7 @@ static void learn_gateways(struct bridge *b, const struct bytes *advertised, uin
     }
     if (!has_used)
         list[n++] = bytes_str(used);
-    if (n == 0 || same_texts(list, n, b->row.gateways, b->row.gateways_n))
+    if (n == 0 || are_lists_equal(list, n, b->row.gateways, b->row.gateways_n))
         return;
     b->row.gateways = list;
     b->row.gateways_n = n;
@@ -212,8 +213,8 @@ static void learn_gateways(struct bridge *b, const struct bytes *advertised, uin
 
 /* Returns the relay CA if it is valid. It is self-signed; the connection authenticates its sender. Earlier versions
  * send none. */
-static const struct mesh_authority_row *checked_relay(const struct mesh_authority_row *row,
-                                                      const struct ulid *cluster)
+static const struct mesh_authority_row *validate_relay_ca(const struct mesh_authority_row *row,
+                                                          const struct ulid *cluster)
 {
     return row && mesh_authority_check(row, cluster, cluster, &row->key) ? row : NULL;
 }
@@ -236,35 +237,35 @@ static void accept_link(struct bridges *b, struct context *c, struct turn *t,
     char *name = arena_str(mem, bridge->name);
 
     drop_previous_links(b->links, &from->sender, name);
-    struct bridge_link *k = bridge_links_add(b->links, bridge);
+    struct bridge_link *link = bridge_links_add(b->links, bridge);
 
-    if (!k) {
+    if (!link) {
         bridge_handshake_refuse(t, e, /* final= */ false, /* ended= */ false,
                                 "this gateway has too many connections");
         return;
     }
-    k->node = from->sender;
-    k->from = bytes_to_str(e->from);
-    k->route = e->route;
-    k->key = e->key;
-    k->up = true;
-    k->created_us = k->received_us = t->now_us;
-    msg.gateways_n = own_gateways(c, bridge, &msg.gateways, mem);
+    link->node = from->sender;
+    link->from = bytes_to_str(e->from);
+    link->route = e->route;
+    link->key = e->key;
+    link->up = true;
+    link->created_us = link->received_us = t->now_us;
+    msg.gateways_n = list_own_gateways(c, bridge, &msg.gateways, mem);
     struct residency_row own;
 
     residency_read(t, &own, mem);
     msg.place = own.place;
-    msg.relay = relays_authority(b, t, mem);
+    msg.relay = relays_make_ca(b, t, mem);
     bridge_welcome_encode(&out, &msg);
-    bridge_link_send(t, k, WIRE_BRIDGE_WELCOME, &out);
+    bridge_link_send(t, link, WIRE_BRIDGE_WELCOME, &out);
     buf_deinit(&out);
 }
 
 /* Hellos are rate limited, because each costs signature checks. */
 static bool is_within_hello_limit(struct bridges *b, const struct turn *t)
 {
-    if (t->now_us >= b->hellos_us + KITH_SEC) {
-        b->hellos_us = t->now_us;
+    if (t->now_us >= b->hello_window_us + KITH_SEC) {
+        b->hello_window_us = t->now_us;
         b->hellos = 0;
     }
     return b->hellos++ < BRIDGES_HELLOS_PER_SEC;
@@ -316,9 +317,9 @@ void bridge_handshake_on_hello(struct bridges *b, struct key_store *store, struc
             if (joins)
                 bridge.row.issuer = hello.issuer;
             bridge.row.gateway = hello.gateway;
-            bridge.row.relay = checked_relay(hello.relay, &from->cluster);
+            bridge.row.relay = validate_relay_ca(hello.relay, &from->cluster);
             bridge.row.place =
-                residency_place(hello.place, &from->cluster, &bridge.row.issuer, &mem);
+                residency_verify_location(hello.place, &from->cluster, &bridge.row.issuer, &mem);
             learn_gateways(&bridge, hello.gateways, hello.gateways_n, /* used= */ NULL, &mem);
             if (joins) {
                 propose_join(store, c, t, e, &bridge);
@@ -333,7 +334,7 @@ void bridge_handshake_on_hello(struct bridges *b, struct key_store *store, struc
 
 /* ---- responses to a hello ---- */
 
-void bridge_handshake_on_welcome(struct context *c, struct turn *t, struct bridge_link *k,
+void bridge_handshake_on_welcome(struct context *c, struct turn *t, struct bridge_link *link,
                                  struct bytes payload)
 {
     struct arena mem = {0};
@@ -341,16 +342,16 @@ void bridge_handshake_on_welcome(struct context *c, struct turn *t, struct bridg
     struct wire_error err;
     struct bridge b;
 
-    if (k->uri && !bridge_welcome_decode(&msg, payload, &mem, &err) &&
-        bridge_rows_find(t, bytes_str(k->name), &b, &mem)) {
-        k->up = true;
-        k->rtt_us = t->now_us - k->hello_us;
-        k->beat_us = 0;
+    if (link->uri && !bridge_welcome_decode(&msg, payload, &mem, &err) &&
+        bridge_rows_find(t, bytes_str(link->name), &b, &mem)) {
+        link->up = true;
+        link->rtt_us = t->now_us - link->hello_us;
+        link->heartbeat_us = 0;
         b.row.secret = (struct key32){{0}};
         b.row.why = (struct bytes){0};
-        b.row.relay = checked_relay(msg.relay, &k->cluster);
-        b.row.place = residency_place(msg.place, &b.row.cluster, &b.row.issuer, &mem);
-        learn_gateways(&b, msg.gateways, msg.gateways_n, k->uri, &mem);
+        b.row.relay = validate_relay_ca(msg.relay, &link->cluster);
+        b.row.place = residency_verify_location(msg.place, &b.row.cluster, &b.row.issuer, &mem);
+        learn_gateways(&b, msg.gateways, msg.gateways_n, link->uri, &mem);
         bridge_rows_put(c, t, &b); /* Usually unchanged. */
     }
     arena_deinit(&mem);
@@ -362,33 +363,33 @@ static bool is_token_unknown(const struct turn *t, const struct bridge *bridge,
                              const struct bridge_refused *msg)
 {
     return msg->unknown && !key32_is_zero(&bridge->row.secret) &&
-           t->wall_us / KITH_MS > bridge->row.made_ms + INVITE_SPREAD / KITH_MS;
+           t->wall_us / KITH_MS > bridge->row.made_ms + INVITE_SYNC_TIME / KITH_MS;
 }
 
 void bridge_handshake_on_refused(struct bridges *b, struct context *c, struct turn *t,
-                                 struct bridge_link *k, struct bytes payload)
+                                 struct bridge_link *link, struct bytes payload)
 {
     struct arena mem = {0};
     struct bridge_refused msg;
     struct wire_error err;
     struct bridge bridge;
     /* If the link was up, the remote gateway has lost it and needs a new hello. */
-    bool in_handshake = !k->up;
+    bool in_handshake = !link->up;
 
-    k->up = false;
-    if (k->uri && !bridge_refused_decode(&msg, payload, &mem, &err) &&
-        bridge_rows_find(t, bytes_str(k->name), &bridge, &mem)) {
+    link->up = false;
+    if (link->uri && !bridge_refused_decode(&msg, payload, &mem, &err) &&
+        bridge_rows_find(t, bytes_str(link->name), &bridge, &mem)) {
         if (msg.ended)
             bridge_rows_end(c, t, &bridge);
-        else if (in_handshake && !k->refused)
+        else if (in_handshake && !link->refusal_logged)
             effect_log(t->out, LOG_WARN_, "bridge %s: the remote cluster reports: " BYTES_FMT,
-                       k->name, BYTES_ARG(msg.why));
-        k->refused = k->refused || in_handshake;
-        bool lost = is_token_unknown(t, &bridge, &msg);
+                       link->name, BYTES_ARG(msg.why));
+        link->refusal_logged = link->refusal_logged || in_handshake;
+        bool unknown_token = is_token_unknown(t, &bridge, &msg);
 
-        if ((msg.final || lost) && !msg.ended) {
+        if ((msg.final || unknown_token) && !msg.ended) {
             bridge.row.why =
-                lost
+                unknown_token
                     ? bytes_str(
                           "that cluster does not know this token: it was used or withdrawn; create another one with `kith bridge new`")
                     : msg.why;

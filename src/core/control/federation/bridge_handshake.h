@@ -12,16 +12,16 @@
 
 /* Sends a hello. Returns false if this host has no certificate or keys yet. */
 bool bridge_handshake_start(struct bridges *b, struct context *c, struct turn *t,
-                            const struct bridge *bridge, struct bridge_link *k);
+                            const struct bridge *bridge, struct bridge_link *link);
 /* Handles bridge_hello: creates a link for the connection, starts a join, or refuses. */
 void bridge_handshake_on_hello(struct bridges *b, struct key_store *store, struct context *c,
                                struct turn *t, const struct event_frame *e,
                                const struct frame *frame);
 /* Handle bridge_welcome and bridge_refused on an outgoing link. */
-void bridge_handshake_on_welcome(struct context *c, struct turn *t, struct bridge_link *k,
+void bridge_handshake_on_welcome(struct context *c, struct turn *t, struct bridge_link *link,
                                  struct bytes payload);
 void bridge_handshake_on_refused(struct bridges *b, struct context *c, struct turn *t,
-                                 struct bridge_link *k, struct bytes payload);
+                                 struct bridge_link *link, struct bytes payload);
 /* Sends bridge_refused in response to the frame, if it came over an incoming connection. `final`: the sender should
  * not retry. `ended`: the bridge was removed. */
 void bridge_handshake_refuse(struct turn *t, const struct event_frame *e, bool final, bool ended,

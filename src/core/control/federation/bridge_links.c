@@ -4,11 +4,11 @@
 
 #include <string.h>
 
-static void clear_link(struct bridge_link *k)
+static void clear_link(struct bridge_link *link)
 {
-    mem_free(k->uri);
-    mem_free(k->from);
-    *k = (struct bridge_link){0};
+    mem_free(link->uri);
+    mem_free(link->from);
+    *link = (struct bridge_link){0};
 }
 
 void bridge_links_free(struct bridge_links *l)
@@ -22,25 +22,25 @@ struct bridge_link *bridge_links_add(struct bridge_links *l, const struct bridge
 {
     if (l->count == BRIDGE_LINKS_MAX || b->name.len > BRIDGE_NAME_MAX)
         return NULL;
-    struct bridge_link *k = &l->items[l->count++];
+    struct bridge_link *link = &l->items[l->count++];
 
-    *k = (struct bridge_link){.cluster = b->row.cluster};
-    memcpy(k->name, b->name.data, b->name.len);
-    return k;
+    *link = (struct bridge_link){.cluster = b->row.cluster};
+    memcpy(link->name, b->name.data, b->name.len);
+    return link;
 }
 
-void bridge_links_drop(struct bridge_links *l, struct bridge_link *k)
+void bridge_links_drop(struct bridge_links *l, struct bridge_link *link)
 {
-    clear_link(k);
-    *k = l->items[--l->count];
+    clear_link(link);
+    *link = l->items[--l->count];
     l->items[l->count] = (struct bridge_link){0};
 }
 
-static bool is_from(const struct bridge_link *k, const struct event_frame *e)
+static bool is_from(const struct bridge_link *link, const struct event_frame *e)
 {
     if (e->route)
-        return k->route == e->route && key32_compare(&k->key, &e->key) == 0;
-    return k->uri && bytes_equal_str(e->from, k->uri);
+        return link->route == e->route && key32_compare(&link->key, &e->key) == 0;
+    return link->uri && bytes_equal_str(e->from, link->uri);
 }
 
 struct bridge_link *bridge_links_find(struct bridge_links *l, const struct event_frame *e)
@@ -52,7 +52,7 @@ struct bridge_link *bridge_links_find(struct bridge_links *l, const struct event
     return i < l->count ? &l->items[i] : NULL;
 }
 
-struct bridge_link *bridge_links_outgoing(struct bridge_links *l, struct bytes name)
+struct bridge_link *bridge_links_find_outgoing(struct bridge_links *l, struct bytes name)
 {
     uint32_t i = 0;
 
@@ -61,7 +61,7 @@ struct bridge_link *bridge_links_outgoing(struct bridge_links *l, struct bytes n
     return i < l->count ? &l->items[i] : NULL;
 }
 
-const struct bridge_link *bridge_links_up(const struct bridge_links *l, struct bytes name)
+const struct bridge_link *bridge_links_find_up(const struct bridge_links *l, struct bytes name)
 {
     uint32_t i = 0;
 
@@ -70,7 +70,7 @@ const struct bridge_link *bridge_links_up(const struct bridge_links *l, struct b
     return i < l->count ? &l->items[i] : NULL;
 }
 
-bool bridge_links_relay(const struct bridge_links *l, struct bytes name)
+bool bridge_links_is_relaying(const struct bridge_links *l, struct bytes name)
 {
     bool any = false;
 
@@ -80,12 +80,12 @@ bool bridge_links_relay(const struct bridge_links *l, struct bytes name)
     return any;
 }
 
-void bridge_link_send(struct turn *t, const struct bridge_link *k, enum wire_kind kind,
+void bridge_link_send(struct turn *t, const struct bridge_link *link, enum wire_kind kind,
                       const struct buf *payload)
 {
-    if (k->uri)
-        post_send_remote(t->post, t->out, bytes_str(k->uri), &k->gateway_key, kind,
+    if (link->uri)
+        post_send_remote(t->post, t->out, bytes_str(link->uri), &link->gateway_key, kind,
                          buf_bytes(payload));
     else
-        post_reply(t->post, t->out, k->route, kind, buf_bytes(payload), /* correlation= */ 0);
+        post_reply(t->post, t->out, link->route, kind, buf_bytes(payload), /* correlation= */ 0);
 }

@@ -18,22 +18,22 @@ struct bridge_link {
     struct key32 key;               /* Incoming link: the sender's key. */
     struct key32 gateway_key;       /* Outgoing link: the remote CURVE public key. */
     bool up;                        /* The handshake is complete. */
-    bool refused;                   /* A refusal was logged. */
+    bool refusal_logged;            /* A refusal was logged. */
     kith_time created_us;
-    kith_time hello_us;    /* When the last hello was sent. */
-    kith_time rtt_us;      /* From hello to welcome. */
-    kith_time received_us; /* When the last frame arrived. */
-    kith_time beat_us;     /* When the last heartbeat was sent. */
+    kith_time hello_us;     /* When the last hello was sent. */
+    kith_time rtt_us;       /* From hello to welcome. */
+    kith_time received_us;  /* When the last frame arrived. */
+    kith_time heartbeat_us; /* When the last heartbeat was sent. */
     /* Digests of the exported services, from the last heartbeat sent and received. */
     uint64_t sent_digest, remote_digest;
     uint32_t remote_count;
     /* Whether calls pass through gateways, according to the last heartbeat sent and received. */
     bool calls_out, calls_in;
-    uint32_t free;       /* The remote cluster's free CPU in percent, plus 1; 0 if unknown. */
+    uint32_t free_cpu;   /* The remote cluster's free CPU in percent, plus 1; 0 if unknown. */
     uint32_t revoked_n;  /* Length of the revocation list last sent. */
     uint64_t wants_hash; /* Hash of the topic patterns last sent (crossing.h). */
-    kith_time wants_us;
-    kith_time differs_us; /* Since when the imports differ from remote_digest; otherwise 0. */
+    kith_time wants_sent_us;
+    kith_time differs_since_us; /* Since when the imports differ from remote_digest; otherwise 0. */
     kith_time pulled_us;
 };
 
@@ -48,18 +48,18 @@ void bridge_links_free(struct bridge_links *l); /* Accepts NULL. */
  * valid. */
 struct bridge_link *bridge_links_add(struct bridge_links *l, const struct bridge *b);
 /* Moves the last link into the freed position. */
-void bridge_links_drop(struct bridge_links *l, struct bridge_link *k);
+void bridge_links_drop(struct bridge_links *l, struct bridge_link *link);
 /* Returns the link that a frame arrived on, or NULL. */
 struct bridge_link *bridge_links_find(struct bridge_links *l, const struct event_frame *e);
 /* Returns this host's outgoing link for the bridge, or NULL. */
-struct bridge_link *bridge_links_outgoing(struct bridge_links *l, struct bytes name);
+struct bridge_link *bridge_links_find_outgoing(struct bridge_links *l, struct bytes name);
 /* Returns any established link of the bridge, or NULL. */
-const struct bridge_link *bridge_links_up(const struct bridge_links *l, struct bytes name);
+const struct bridge_link *bridge_links_find_up(const struct bridge_links *l, struct bytes name);
 
 /* Whether the other side calls this cluster's services through this host. */
-bool bridge_links_relay(const struct bridge_links *l, struct bytes name);
+bool bridge_links_is_relaying(const struct bridge_links *l, struct bytes name);
 
-void bridge_link_send(struct turn *t, const struct bridge_link *k, enum wire_kind kind,
+void bridge_link_send(struct turn *t, const struct bridge_link *link, enum wire_kind kind,
                       const struct buf *payload);
 
 #endif

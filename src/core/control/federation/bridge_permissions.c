@@ -7,25 +7,27 @@
 #include "core/control/federation/may_leave.h"
 #include "core/control/federation/residency.h"
 
-bool bridge_may(const struct rolebook *roles, struct bytes bridge, enum access_right permission,
-                enum object_kind kind, struct bytes name)
+bool bridge_role_allows(const struct rolebook *roles, struct bytes bridge,
+                        enum access_right permission, enum object_kind kind, struct bytes name)
 {
     struct authority_subject who;
 
-    rolebook_bridge(roles, bridge, &who);
-    return authority_allows(&who, permission, authority_one(kind, name), /* why= */ NULL);
+    rolebook_bridge_subject(roles, bridge, &who);
+    return authority_allows(&who, permission, authority_object(kind, name), /* why= */ NULL);
 }
 
-bool bridge_may_own(const struct rolebook *roles, struct bytes bridge, enum access_right permission,
-                    enum object_kind kind, struct bytes name)
+bool bridge_role_allows_remote(const struct rolebook *roles, struct bytes bridge,
+                               enum access_right permission, enum object_kind kind,
+                               struct bytes name)
 {
     struct authority_subject who;
     struct buf local_name = {0};
 
-    if (rolebook_bridge(roles, bridge, &who)) /* The default role treats all names alike. */
+    if (rolebook_bridge_subject(roles, bridge, &who)) /* The default role treats all names alike. */
         buf_printf(&local_name, BYTES_FMT "@" BYTES_FMT, BYTES_ARG(name), BYTES_ARG(bridge));
-    bool allowed = authority_allows(&who, permission, authority_one(kind, buf_bytes(&local_name)),
-                                    /* why= */ NULL);
+    bool allowed =
+        authority_allows(&who, permission, authority_object(kind, buf_bytes(&local_name)),
+                         /* why= */ NULL);
 
     buf_deinit(&local_name);
     return allowed;
@@ -50,7 +52,7 @@ static enum offer offer_of(bool exported, bool leaves)
     return leaves ? OFFER_EXPORTED : exported ? OFFER_WITHHELD : OFFER_NOT_EXPORTED;
 }
 
-static enum offer offer_service(struct access_query *q)
+static enum offer get_service_offer(struct access_query *q)
 {
     const struct service *s = catalog_find(&q->context->catalog, q->on.name);
     const struct service_spec *spec = s ? service_spec(&q->context->catalog, s) : NULL;
@@ -63,43 +65,43 @@ static enum offer offer_service(struct access_query *q)
     return offer_of(rule.len > 0, leaves);
 }
 
-static enum offer offer_topic(struct access_query *q)
+static enum offer get_topic_offer(struct access_query *q)
 {
-    struct leaving_topics all, leaving;
+    struct egress_topics all, leaving;
     struct topic topic;
 
     if (q->permission > ACCESS_RIGHT_READ || topic_split(&topic, q->on.name))
         return OFFER_NEVER;
-    may_leave_topics(q->bridge, &(struct residency_row){0}, &all, &q->mem);
-    may_leave_topics(q->bridge, &q->rules, &leaving, &q->mem);
+    may_leave_parse_topics(q->bridge, &(struct residency_row){0}, &all, &q->mem);
+    may_leave_parse_topics(q->bridge, &q->rules, &leaving, &q->mem);
     return offer_of(may_leave_topic(&all, &topic), may_leave_topic(&leaving, &topic));
 }
 
-static enum offer offer_object(struct access_query *q)
+static enum offer get_object_offer(struct access_query *q)
 {
     static const struct residency_row none;
     struct bytes name = q->on.name, bare;
-    bool queue = q->permission == ACCESS_RIGHT_WRITE;
+    bool is_write = q->permission == ACCESS_RIGHT_WRITE;
 
     if (q->permission > ACCESS_RIGHT_WRITE)
         return OFFER_NEVER;
-    if (pattern_of_cluster(name, q->bridge->name, &bare) && q->on.kind == OBJECT_KIND_TOPIC)
-        return queue ? OFFER_REMOTE_OWNED : OFFER_NEVER;
+    if (pattern_strip_cluster(name, q->bridge->name, &bare) && q->on.kind == OBJECT_KIND_TOPIC)
+        return is_write ? OFFER_REMOTE_OWNED : OFFER_NEVER;
     switch (q->on.kind) {
     case OBJECT_KIND_SERVICE:
-        return offer_service(q);
+        return get_service_offer(q);
     case OBJECT_KIND_TOPIC:
-        return offer_topic(q);
+        return get_topic_offer(q);
     case OBJECT_KIND_KEY:
-        return queue ? OFFER_NEVER
-                     : offer_of(may_leave_key(name, q->bridge, &none),
-                                may_leave_key(name, q->bridge, &q->rules));
+        return is_write ? OFFER_NEVER
+                        : offer_of(may_leave_key(name, q->bridge, &none),
+                                   may_leave_key(name, q->bridge, &q->rules));
     case OBJECT_KIND_STREAM:
-        if (!pattern_of_cluster(name, q->bridge->name, &bare))
-            return offer_of(may_leave_messages(name, queue, q->bridge, &none),
-                            may_leave_messages(name, queue, q->bridge, &q->rules));
-        return !queue && (may_leave_messages_rule(name, q->bridge, &q->rules).len ||
-                          may_leave_messages_rule(bare, q->bridge, &q->rules).len)
+        if (!pattern_strip_cluster(name, q->bridge->name, &bare))
+            return offer_of(may_leave_messages(name, is_write, q->bridge, &none),
+                            may_leave_messages(name, is_write, q->bridge, &q->rules));
+        return !is_write && (may_leave_find_bus_rule(name, q->bridge, &q->rules).len ||
+                             may_leave_find_bus_rule(bare, q->bridge, &q->rules).len)
                    ? OFFER_WITHHELD
                    : OFFER_REMOTE_OWNED;
     default:
@@ -114,14 +116,14 @@ static bool is_in_realm(const struct access_query *q, const struct realm_row *r)
     switch (q->on.kind) {
     case OBJECT_KIND_SERVICE:
         return q->permission <= ACCESS_RIGHT_RUN && realm_has_service(r, name) &&
-               !may_leave_copy_rule(name, none, q->bridge, &q->rules).len;
+               !may_leave_find_copy_rule(name, none, q->bridge, &q->rules).len;
     case OBJECT_KIND_KEY:
         return q->permission <= ACCESS_RIGHT_WRITE && prefixes_match(r->keys, r->keys_n, name) &&
-               !may_leave_copy_rule(none, name, q->bridge, &q->rules).len;
+               !may_leave_find_copy_rule(none, name, q->bridge, &q->rules).len;
     case OBJECT_KIND_STREAM:
         return q->permission <= ACCESS_RIGHT_WRITE &&
                patterns_match(r->queues, r->queues_n, name) &&
-               !may_leave_messages_rule(name, q->bridge, &q->rules).len;
+               !may_leave_find_bus_rule(name, q->bridge, &q->rules).len;
     default:
         return false;
     }
@@ -160,10 +162,10 @@ void bridge_permissions_explain(const struct context *c, const struct turn *t,
 
     residency_read(t, &q.rules, &q.mem);
     struct bytes realm = find_granting_realm(&q, t);
-    enum offer offered = offer_object(&q);
+    enum offer offered = get_object_offer(&q);
 
     *ret = (struct authority_verdict){.allowed = realm.len || offered >= OFFER_EXPORTED};
-    if (!realm.len && ret->allowed && rolebook_bridge(&c->rolebook, bridge->name, &who)) {
+    if (!realm.len && ret->allowed && rolebook_bridge_subject(&c->rolebook, bridge->name, &who)) {
         authority_allows(&who, need->may, need->on, ret);
         access_explain(text, &who, need, ret);
     } else {

@@ -20,11 +20,12 @@
 #include "core/control/federation/bridge_rows.h"
 
 /* Whether the other cluster's role grants the permission on this cluster's object `name`. */
-bool bridge_may(const struct rolebook *roles, struct bytes bridge, enum access_right permission,
-                enum object_kind kind, struct bytes name);
-/* As bridge_may(), for the other cluster's own object NAME@CLUSTER. */
-bool bridge_may_own(const struct rolebook *roles, struct bytes bridge, enum access_right permission,
-                    enum object_kind kind, struct bytes name);
+bool bridge_role_allows(const struct rolebook *roles, struct bytes bridge,
+                        enum access_right permission, enum object_kind kind, struct bytes name);
+/* As bridge_role_allows(), for the other cluster's own object NAME@CLUSTER. */
+bool bridge_role_allows_remote(const struct rolebook *roles, struct bytes bridge,
+                               enum access_right permission, enum object_kind kind,
+                               struct bytes name);
 
 /* For `kith can`: evaluates realms, the role, exports and residency rules together. `need` must name a single
  * object. Appends one sentence to `text`. *ret names a role only if one of its rules decided. */

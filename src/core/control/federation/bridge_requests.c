@@ -16,13 +16,13 @@ static void fail_not_stored(struct turn *t, const struct incoming *in)
 static bool check_bridge_support(struct bridges *b, const struct context *c, struct turn *t,
                                  const struct incoming *in)
 {
-    struct curve_pair gate;
-    bool keys = bridges_gateway_keys(b, t, &gate);
+    struct curve_pair gateway_keys;
+    bool keys = bridges_get_gateway_keys(b, t, &gateway_keys);
 
     if (!keys)
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "a cluster without keys (--insecure) cannot authenticate to another cluster");
-    else if (members_feature(c->catalog.members) < FEATURE_BRIDGES)
+    else if (members_feature_level(c->catalog.members) < FEATURE_BRIDGES)
         turn_fail(t, in, FAIL_CODE_NOT_READY, "some hosts run a version without bridges");
     else
         return true;
@@ -57,7 +57,7 @@ static bool read_lists(struct turn *t, const struct incoming *in, const struct b
         }
     }
     for (uint32_t i = 0; i < gateways_n; i++) {
-        uris[i] = gateways_uri(gateways[i], mem);
+        uris[i] = gateways_parse_uri(gateways[i], mem);
         if (uris[i].len == 0 || uris[i].len > BRIDGE_ROW_OWN_MAX) {
             turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
                       "\"" BYTES_FMT "\" is not an address: write HOST or HOST:PORT",
@@ -105,7 +105,7 @@ static bool check_name_available(struct turn *t, const struct incoming *in, stru
     return false;
 }
 
-static bool is_full(const struct turn *t)
+static bool is_at_bridge_limit(const struct turn *t)
 {
     struct arena mem = {0};
     struct row row = {0};
@@ -124,7 +124,7 @@ static void create_invitation(struct bridges *b, struct context *c, struct turn 
 {
     struct bridge bridge = {.name = request->name};
     struct bridge_invited response = {.cluster = t->post->cluster, .issuer = t->ring->issuer};
-    struct curve_pair gate;
+    struct curve_pair gateway_keys;
     struct buf out = {0};
 
     bridge.row.invite = request->invite;
@@ -138,20 +138,20 @@ static void create_invitation(struct bridges *b, struct context *c, struct turn 
         fail_not_stored(t, in);
         return;
     }
-    (void)bridges_gateway_keys(b, t, &gate);
-    response.gateway = gate.public_key;
+    (void)bridges_get_gateway_keys(b, t, &gateway_keys);
+    response.gateway = gateway_keys.public_key;
     response.expires_ms = bridge.row.expires_ms;
     if (bridge_name_ok(c->cluster_name))
         response.name = c->cluster_name;
     response.gateways = bridge.row.own;
     response.gateways_n = bridge.row.own_n;
     if (!response.gateways_n)
-        response.gateways_n = gateways_own(c->catalog.members, &response.gateways, mem);
+        response.gateways_n = gateways_list_own(c->catalog.members, &response.gateways, mem);
     response.hidden = response.gateways_n > 0;
     for (uint32_t i = 0; i < response.gateways_n; i++)
         response.hidden = response.hidden && gateways_is_private(response.gateways[i]);
     bridge_invited_encode(&out, &response);
-    turn_reply(t, in, WIRE_BRIDGE_INVITED, buf_bytes(&out), state_unstored(t->state));
+    turn_reply(t, in, WIRE_BRIDGE_INVITED, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
 }
 
@@ -162,7 +162,7 @@ void bridge_invite(struct bridges *b, struct context *c, struct turn *t, const s
     struct wire_error err;
 
     if (invite_bridge_decode(&request, in->payload, &mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else if (!check_bridge_support(b, c, t, in) ||
              !check_name_available(t, in, request.name, /* cluster= */ NULL, &mem))
         ; /* The error response has been sent. */
@@ -170,7 +170,7 @@ void bridge_invite(struct bridges *b, struct context *c, struct turn *t, const s
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   BYTES_FMT " is the name of this cluster: give the name of the other cluster",
                   BYTES_ARG(request.name));
-    else if (is_full(t))
+    else if (is_at_bridge_limit(t))
         turn_fail(t, in, FAIL_CODE_REJECTED, "the limit of %u bridges is reached", BRIDGES_MAX);
     else
         create_invitation(b, c, t, in, &request, &mem);
@@ -183,7 +183,7 @@ static void respond_done(struct turn *t, const struct incoming *in, const char *
     struct buf out = {0};
 
     done_encode(&out, &response);
-    turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+    turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
 }
 
@@ -198,7 +198,7 @@ static const char *find_token_error(const struct context *c, const struct turn *
         return "this token was created by this cluster: use it in the other cluster";
     if (token->expires_ms < t->wall_us / KITH_MS)
         return "this token has expired: create another one with `kith bridge new`";
-    if (bridge_rows_of_cluster(t, &token->cluster, &other, mem) && !is_join_incomplete(&other))
+    if (bridge_rows_find_cluster(t, &token->cluster, &other, mem) && !is_join_incomplete(&other))
         return "there is a bridge to that cluster already: see `kith bridges`";
     if (name.len == 0)
         return "choose a local name for the other cluster: --as NAME";
@@ -234,7 +234,7 @@ static void start_join(struct context *c, struct turn *t, const struct incoming 
         return;
     struct bridge previous;
 
-    if (bridge_rows_of_cluster(t, &token->cluster, &previous, mem) &&
+    if (bridge_rows_find_cluster(t, &token->cluster, &previous, mem) &&
         !bytes_equal(previous.name, name))
         (void)bridge_rows_end(c, t, &previous);
     if (bridge_rows_put(c, t, &bridge))
@@ -255,13 +255,13 @@ void bridge_join(struct bridges *b, struct context *c, struct turn *t, const str
     struct wire_error err;
 
     if (join_bridge_decode(&request, in->payload, &mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else if (bridge_token_decode(&token, request.token, &mem, &err))
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "this is not a token from `kith bridge new`: %s",
                   err.why);
     else if (!check_bridge_support(b, c, t, in))
         ; /* The error response has been sent. */
-    else if (is_full(t))
+    else if (is_at_bridge_limit(t))
         turn_fail(t, in, FAIL_CODE_REJECTED, "the limit of %u bridges is reached", BRIDGES_MAX);
     else
         start_join(c, t, in, &request, &token, &mem);
@@ -276,7 +276,7 @@ void bridge_finish(struct context *c, struct turn *t, const struct incoming *in)
     struct bridge bridge;
 
     if (end_bridge_decode(&request, in->payload, &mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else if (!bridge_rows_find(t, request.name, &bridge, &mem))
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no bridge " BYTES_FMT,
                   BYTES_ARG(request.name));
@@ -339,11 +339,11 @@ void bridge_export(struct context *c, struct turn *t, const struct incoming *in)
     const char *why;
 
     if (export_bridge_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     } else if (!bridge_rows_find(t, request.name, &bridge, &mem) || bridge.row.ended_ms) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no bridge " BYTES_FMT,
                   BYTES_ARG(request.name));
-    } else if (members_feature(c->catalog.members) < FEATURE_REMOTE_TOPICS &&
+    } else if (members_feature_level(c->catalog.members) < FEATURE_REMOTE_TOPICS &&
                request.keys_n + request.topics_n + request.streams_n + request.queues_n) {
         turn_fail(
             t, in, FAIL_CODE_NOT_READY,

@@ -43,8 +43,8 @@ bool bridge_rows_find(const struct turn *t, struct bytes name, struct bridge *re
     return row && read_row(row, ret, mem) && !ret->row.ended_ms;
 }
 
-bool bridge_rows_of_cluster(const struct turn *t, const struct ulid *cluster, struct bridge *ret,
-                            struct arena *mem)
+bool bridge_rows_find_cluster(const struct turn *t, const struct ulid *cluster, struct bridge *ret,
+                              struct arena *mem)
 {
     struct row row = {0};
 
@@ -55,8 +55,8 @@ bool bridge_rows_of_cluster(const struct turn *t, const struct ulid *cluster, st
     return false;
 }
 
-bool bridge_rows_of_invite(const struct turn *t, const struct key32 *invite, struct bridge *ret,
-                           struct arena *mem)
+bool bridge_rows_find_invite(const struct turn *t, const struct key32 *invite, struct bridge *ret,
+                             struct arena *mem)
 {
     struct row row = {0};
 
@@ -67,13 +67,13 @@ bool bridge_rows_of_invite(const struct turn *t, const struct key32 *invite, str
     return false;
 }
 
-bool bridge_rows_refused(const struct turn *t, const struct bridge *b)
+bool bridge_rows_is_refused(const struct turn *t, const struct bridge *b)
 {
     return b->row.why.len &&
            (key32_is_zero(&b->row.secret) || b->row.expires_ms < t->wall_us / KITH_MS);
 }
 
-bool bridge_rows_ended(const struct turn *t, const struct ulid *cluster)
+bool bridge_rows_is_ended(const struct turn *t, const struct ulid *cluster)
 {
     struct arena mem = {0};
     struct row row = {0};

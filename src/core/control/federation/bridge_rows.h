@@ -27,15 +27,15 @@ bool bridge_rows_next(const struct turn *t, struct row *row, struct bridge *ret,
 /* These return false if there is no such bridge, or if it was removed. */
 bool bridge_rows_find(const struct turn *t, struct bytes name, struct bridge *ret,
                       struct arena *mem);
-bool bridge_rows_of_cluster(const struct turn *t, const struct ulid *cluster, struct bridge *ret,
-                            struct arena *mem);
+bool bridge_rows_find_cluster(const struct turn *t, const struct ulid *cluster, struct bridge *ret,
+                              struct arena *mem);
 /* Finds the bridge whose invitation has this public key, even if the invitation was used. */
-bool bridge_rows_of_invite(const struct turn *t, const struct key32 *invite, struct bridge *ret,
-                           struct arena *mem);
+bool bridge_rows_find_invite(const struct turn *t, const struct key32 *invite, struct bridge *ret,
+                             struct arena *mem);
 /* Whether to stop connecting: the other side refused permanently, or did not recognize the token before it expired. */
-bool bridge_rows_refused(const struct turn *t, const struct bridge *b);
+bool bridge_rows_is_refused(const struct turn *t, const struct bridge *b);
 /* Whether a bridge to this cluster was removed. */
-bool bridge_rows_ended(const struct turn *t, const struct ulid *cluster);
+bool bridge_rows_is_ended(const struct turn *t, const struct ulid *cluster);
 
 /* Writes the bridge's row. Returns the result of context_put(). */
 int bridge_rows_put(struct context *c, struct turn *t, const struct bridge *b);

@@ -37,7 +37,7 @@ static void add_carriers(const struct context *c, const struct turn *t, struct b
     for (const struct member *m = members_first(c->catalog.members);
          m && ret->carriers_n < BRIDGE_INFO_CARRIERS_MAX_ITEMS;
          m = members_next(c->catalog.members, m)) {
-        if (!bridge_state_of(t, m, ret->name, &status, mem))
+        if (!bridge_state_read(t, m, ret->name, &status, mem))
             continue;
         if (status.up)
             list[ret->carriers_n++] = node_name(&c->catalog, &m->id);
@@ -72,30 +72,30 @@ static void add_exports(const struct context *c, const struct bridge *b, struct 
         const struct service_spec *spec = service_spec(&c->catalog, s);
 
         if (ret->exports_n < BRIDGE_INFO_EXPORTS_MAX_ITEMS && spec &&
-            service_active(&c->catalog, s) && may_leave_by_file(spec, b->name))
+            service_is_active(&c->catalog, s) && may_leave_by_file(spec, b->name))
             list[ret->exports_n++] = arena_bytes(mem, spec->name);
     }
 }
 
 /* Lists withheld streams or queues by their export patterns, because only the message bus knows which of them exist. */
 static void add_withheld_streams(const struct bridge *b, const struct residency_row *rules,
-                                 const struct bytes *names, uint32_t n, struct bytes *held,
-                                 uint32_t *held_n, struct arena *mem)
+                                 const struct bytes *names, uint32_t n, struct bytes *withheld,
+                                 uint32_t *withheld_n, struct arena *mem)
 {
-    for (uint32_t i = 0; i < n && *held_n < BRIDGE_INFO_HELD_MAX_ITEMS; i++) {
-        struct bytes rule = may_leave_messages_rule(names[i], b, rules);
+    for (uint32_t i = 0; i < n && *withheld_n < BRIDGE_INFO_HELD_MAX_ITEMS; i++) {
+        struct bytes rule = may_leave_find_bus_rule(names[i], b, rules);
         const char *text =
             arena_printf(mem, BYTES_FMT " (" BYTES_FMT ")", BYTES_ARG(names[i]), BYTES_ARG(rule));
 
         if (rule.len)
-            held[(*held_n)++] = wire_text_clip(bytes_str(text), BRIDGE_INFO_HELD_MAX);
+            withheld[(*withheld_n)++] = wire_text_clip(bytes_str(text), BRIDGE_INFO_HELD_MAX);
     }
 }
 
 /* Lists remote queues that this cluster may not send to, because a rule names them as QUEUE@CLUSTER. */
 static void add_blocked_remote_queues(const struct bridge *b, const struct residency_row *rules,
-                                      const struct residency_rule *rule, struct bytes *held,
-                                      uint32_t *held_n, struct arena *mem)
+                                      const struct residency_rule *rule, struct bytes *withheld,
+                                      uint32_t *withheld_n, struct arena *mem)
 {
     for (uint32_t i = 0; i < rule->queues_n + rule->streams_n; i++) {
         struct bytes pattern =
@@ -108,8 +108,8 @@ static void add_blocked_remote_queues(const struct bridge *b, const struct resid
                                                    (const char *)pattern.data, BYTES_ARG(b->name)));
 
         if (patterns_match(&pattern, 1, name) &&
-            bytes_equal(may_leave_messages_rule(name, b, rules), rule->name))
-            add_withheld_streams(b, rules, &name, 1, held, held_n, mem);
+            bytes_equal(may_leave_find_bus_rule(name, b, rules), rule->name))
+            add_withheld_streams(b, rules, &name, 1, withheld, withheld_n, mem);
     }
 }
 
@@ -123,20 +123,20 @@ static void add_withheld(const struct endpoint_set *ep, const struct context *c,
     struct exports all = {0};
 
     residency_read(t, &rules, mem);
-    if (!rules.rules_n && !rolebook_bridge(&c->rolebook, b->name, &who))
+    if (!rules.rules_n && !rolebook_bridge_subject(&c->rolebook, b->name, &who))
         return;
-    exports_make(&all, ep, c, b, &rules);
-    struct bytes *held = arena_array(mem, BRIDGE_INFO_HELD_MAX_ITEMS, sizeof(*held));
+    exports_build(&all, ep, c, b, &rules);
+    struct bytes *withheld = arena_array(mem, BRIDGE_INFO_HELD_MAX_ITEMS, sizeof(*withheld));
 
     for (uint32_t i = 0; i < all.withheld_n; i++)
-        held[i] = arena_bytes(mem, all.withheld_texts[i]);
-    ret->held = held;
+        withheld[i] = arena_bytes(mem, all.withheld_texts[i]);
+    ret->held = withheld;
     ret->held_n = all.withheld_n;
     exports_deinit(&all);
-    add_withheld_streams(b, &rules, b->row.streams, b->row.streams_n, held, &ret->held_n, mem);
-    add_withheld_streams(b, &rules, b->row.queues, b->row.queues_n, held, &ret->held_n, mem);
+    add_withheld_streams(b, &rules, b->row.streams, b->row.streams_n, withheld, &ret->held_n, mem);
+    add_withheld_streams(b, &rules, b->row.queues, b->row.queues_n, withheld, &ret->held_n, mem);
     for (uint32_t i = 0; i < rules.rules_n; i++)
-        add_blocked_remote_queues(b, &rules, &rules.rules[i], held, &ret->held_n, mem);
+        add_blocked_remote_queues(b, &rules, &rules.rules[i], withheld, &ret->held_n, mem);
 }
 
 static struct bridge_info describe_bridge(const struct endpoint_set *ep, const struct context *c,
@@ -180,7 +180,7 @@ void bridge_answer(const struct endpoint_set *ep, const struct context *c, struc
     struct bridge b;
 
     if (get_bridges_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     } else {
         struct bridge_info *items = arena_array(&mem, BRIDGES_MAX, sizeof(*items));
 

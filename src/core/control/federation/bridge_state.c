@@ -15,8 +15,8 @@ static const struct row *row_of(const struct turn *t, const struct ulid *node, s
     return state_get(t->state, TABLE_ID_BRIDGE_STATE, buf_bytes(key));
 }
 
-bool bridge_state_of(const struct turn *t, const struct member *m, struct bytes bridge,
-                     struct bridge_state_row *ret, struct arena *mem)
+bool bridge_state_read(const struct turn *t, const struct member *m, struct bytes bridge,
+                       struct bridge_state_row *ret, struct arena *mem)
 {
     struct wire_error err;
     struct buf key = {0};
@@ -26,26 +26,26 @@ bool bridge_state_of(const struct turn *t, const struct member *m, struct bytes 
     return row && bridge_state_row_decode(ret, arena_bytes(mem, row->value), mem, &err) == 0;
 }
 
-bool bridge_state_any(const struct turn *t, const struct members *members, struct bytes bridge)
+bool bridge_state_is_up(const struct turn *t, const struct members *members, struct bytes bridge)
 {
     const struct member *m = members_first(members);
     struct bridge_state_row status;
     struct arena mem = {0};
 
-    while (m && !(bridge_state_of(t, m, bridge, &status, &mem) && status.up))
+    while (m && !(bridge_state_read(t, m, bridge, &status, &mem) && status.up))
         m = members_next(members, m);
     arena_deinit(&mem);
     return m != NULL;
 }
 
-bool bridge_state_carrier(const struct turn *t, const struct members *members, struct bytes bridge,
-                          const struct ulid *self, struct ulid *ret)
+bool bridge_state_find_connected(const struct turn *t, const struct members *members,
+                                 struct bytes bridge, const struct ulid *self, struct ulid *ret)
 {
     const struct member *m = members_first(members);
     struct bridge_state_row status;
     struct arena mem = {0};
 
-    while (m && !(!ulid_equal(&m->id, self) && bridge_state_of(t, m, bridge, &status, &mem) &&
+    while (m && !(!ulid_equal(&m->id, self) && bridge_state_read(t, m, bridge, &status, &mem) &&
                   status.up))
         m = members_next(members, m);
     if (m)
@@ -63,7 +63,7 @@ bool bridge_state_is_first(const struct turn *t, const struct members *members, 
     struct arena mem = {0};
 
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
-        if (!bridge_state_of(t, m, bridge, &status, &mem) || !status.up)
+        if (!bridge_state_read(t, m, bridge, &status, &mem) || !status.up)
             continue;
         uint32_t rank = gateways_rank(members, bridge, &m->id);
 
@@ -109,7 +109,7 @@ void bridge_state_publish(struct context *c, struct turn *t, struct bytes bridge
                    up ? "connected with " : "not connected any more", BYTES_ARG(status.with));
     status.trip_us =
         up && up->rtt_us ? (uint32_t)kith_time_min(up->rtt_us, UINT32_MAX - 1) : stored.trip_us;
-    status.free = up ? up->free : stored.free;
+    status.free = up ? up->free_cpu : stored.free;
     if (was_up == status.up && !differs_enough(status.free, stored.free))
         status.free = stored.free;
     if (was_up != status.up || stored.relays != status.relays || status.free != stored.free) {
@@ -128,7 +128,7 @@ uint32_t bridge_state_free_cpu(const struct turn *t, const struct members *membe
     struct load_value load;
 
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
-        if (m->state != MEMBER_STATE_ALIVE || !loads_host(t->loads, &m->id, t->now_us, &load))
+        if (m->state != MEMBER_STATE_ALIVE || !loads_get_host(t->loads, &m->id, t->now_us, &load))
             continue;
         hosts++;
         busy += load.value >> 8;
@@ -139,8 +139,8 @@ uint32_t bridge_state_free_cpu(const struct turn *t, const struct members *membe
     return busy < 250 * hosts ? 101 - 100 * busy / (250 * hosts) : 1;
 }
 
-void bridge_state_peers(struct endpoint_set *ep, const struct context *c, const struct turn *t,
-                        const struct bridge *list, uint32_t n)
+void bridge_state_update_failover(struct endpoint_set *ep, const struct context *c,
+                                  const struct turn *t, const struct bridge *list, uint32_t n)
 {
     struct arena mem = {0};
     struct failover_peer *peers = arena_array(&mem, n, sizeof(*peers));
@@ -150,7 +150,7 @@ void bridge_state_peers(struct endpoint_set *ep, const struct context *c, const 
         peers[i] = (struct failover_peer){.name = list[i].name, .rtt_us = UINT32_MAX};
         for (const struct member *m = members_first(c->catalog.members); m;
              m = members_next(c->catalog.members, m)) {
-            if (!bridge_state_of(t, m, list[i].name, &status, &mem) || !status.up)
+            if (!bridge_state_read(t, m, list[i].name, &status, &mem) || !status.up)
                 continue;
             if (status.trip_us && status.trip_us < peers[i].rtt_us)
                 peers[i].rtt_us = status.trip_us;

@@ -18,13 +18,13 @@ struct context;
 void bridge_state_publish(struct context *c, struct turn *t, struct bytes bridge,
                           const struct bridge_link *up, bool relays);
 /* Reads a member's row. Returns false if it has none or is not alive. */
-bool bridge_state_of(const struct turn *t, const struct member *m, struct bytes bridge,
-                     struct bridge_state_row *ret, struct arena *mem);
+bool bridge_state_read(const struct turn *t, const struct member *m, struct bytes bridge,
+                       struct bridge_state_row *ret, struct arena *mem);
 /* Whether any live member is connected. */
-bool bridge_state_any(const struct turn *t, const struct members *members, struct bytes bridge);
+bool bridge_state_is_up(const struct turn *t, const struct members *members, struct bytes bridge);
 /* Finds a connected member other than `self`. Returns false if there is none. */
-bool bridge_state_carrier(const struct turn *t, const struct members *members, struct bytes bridge,
-                          const struct ulid *self, struct ulid *ret);
+bool bridge_state_find_connected(const struct turn *t, const struct members *members,
+                                 struct bytes bridge, const struct ulid *self, struct ulid *ret);
 /* Whether `self` ranks first among the connected members. */
 bool bridge_state_is_first(const struct turn *t, const struct members *members, struct bytes bridge,
                            const struct ulid *self);
@@ -32,7 +32,7 @@ bool bridge_state_is_first(const struct turn *t, const struct members *members, 
 /* Returns this cluster's free CPU in percent, plus 1; 0 if unknown. */
 uint32_t bridge_state_free_cpu(const struct turn *t, const struct members *members);
 /* Passes the round-trip time and free CPU of the remote clusters to failover.h. */
-void bridge_state_peers(struct endpoint_set *ep, const struct context *c, const struct turn *t,
-                        const struct bridge *list, uint32_t n);
+void bridge_state_update_failover(struct endpoint_set *ep, const struct context *c,
+                                  const struct turn *t, const struct bridge *list, uint32_t n);
 
 #endif

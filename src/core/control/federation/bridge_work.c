@@ -14,7 +14,7 @@ static uint32_t add_withheld(struct outflow_item *list, uint32_t n, const char *
 {
     for (uint32_t i = 0; i < names_n; i++) {
         list[n] = (struct outflow_item){
-            .kind = kind, .name = names[i], .rule = may_leave_messages_rule(names[i], to, rules)};
+            .kind = kind, .name = names[i], .rule = may_leave_find_bus_rule(names[i], to, rules)};
         n += list[n].rule.len > 0;
     }
     return n;
@@ -41,7 +41,7 @@ static void audit_withheld(struct bridge_work *w, const struct context *c, const
         list[i].withheld = true;
         digest += hash64_pair(list[i].name, list[i].rule);
     }
-    if (!egress_audit_is_due(&w->withheld, c, t, digest))
+    if (!egress_audit_is_due(&w->withheld_audit, c, t, digest))
         return;
     for (uint32_t i = 0; i < n; i++)
         egress_audit_record(c, t, bridge, list[i]);
@@ -54,64 +54,67 @@ void bridge_work_rebuild(struct bridge_work *w, const struct endpoint_set *ep,
     struct arena mem = {0};
 
     residency_read(t, &rules, &mem);
-    exports_make(&w->exports, ep, c, bridge, &rules);
+    exports_build(&w->exports, ep, c, bridge, &rules);
     crossing_rebuild(&w->crossing, t, bridge, &rules);
-    if (w->crossing.sends && egress_audit_is_on(c))
+    if (w->crossing.is_forwarder && egress_audit_is_on(c))
         audit_withheld(w, c, t, bridge, &rules, &mem);
     arena_deinit(&mem);
-    w->revoked_n = revoked_own(t, w->revoked);
+    w->revoked_n = revoked_list_own(t, w->revoked);
     w->built_us = t->now_us;
 }
 
-void bridge_work_heartbeat(struct turn *t, struct bridge_link *k, const struct bridge_work *w)
+void bridge_work_send_heartbeat(struct turn *t, struct bridge_link *link,
+                                const struct bridge_work *w)
 {
     struct bridge_beat msg = {.digest = w->exports.digest,
                               .count = w->exports.items_n,
-                              .relays = w->calls,
-                              .free = w->free};
+                              .relays = w->has_callers,
+                              .free = w->free_cpu};
     struct buf out = {0};
 
-    if (k->revoked_n != w->revoked_n) { /* The list only grows, so comparing lengths is enough. */
+    if (link->revoked_n !=
+        w->revoked_n) { /* The list only grows, so comparing lengths is enough. */
         msg.revoked = w->revoked;
-        k->revoked_n = msg.revoked_n = w->revoked_n;
+        link->revoked_n = msg.revoked_n = w->revoked_n;
     }
 
     bridge_beat_encode(&out, &msg);
-    bridge_link_send(t, k, WIRE_BRIDGE_BEAT, &out);
+    bridge_link_send(t, link, WIRE_BRIDGE_BEAT, &out);
     buf_deinit(&out);
-    k->beat_us = t->now_us;
-    k->sent_digest = w->exports.digest;
-    k->calls_out = w->calls;
+    link->heartbeat_us = t->now_us;
+    link->sent_digest = w->exports.digest;
+    link->calls_out = w->has_callers;
 }
 
-bool bridge_link_differs(const struct turn *t, const struct bridge_link *k)
+bool bridge_link_differs(const struct turn *t, const struct bridge_link *link)
 {
-    struct import_sum stored = imports_sum(t, bytes_str(k->name));
+    struct import_sum stored = imports_sum(t, bytes_str(link->name));
 
-    return stored.digest != k->remote_digest || stored.count != k->remote_count;
+    return stored.digest != link->remote_digest || stored.count != link->remote_count;
 }
 
-void bridge_link_pull(struct turn *t, struct bridge_link *k)
+void bridge_link_pull(struct turn *t, struct bridge_link *link)
 {
     struct arena mem = {0};
     uint64_t *have;
     struct bridge_ask msg = {0};
     struct buf out = {0};
 
-    msg.have_n = imports_hashes(t, bytes_str(k->name), &have, &mem);
+    msg.have_n = imports_hashes(t, bytes_str(link->name), &have, &mem);
     msg.have = have;
     bridge_ask_encode(&out, &msg);
-    bridge_link_send(t, k, WIRE_BRIDGE_ASK, &out);
-    k->pulled_us = t->now_us;
+    bridge_link_send(t, link, WIRE_BRIDGE_ASK, &out);
+    link->pulled_us = t->now_us;
     buf_deinit(&out);
     arena_deinit(&mem);
 }
 
-kith_time bridge_link_pull_at(const struct context *c, const struct bridge_link *k)
+kith_time bridge_link_pull_at(const struct context *c, const struct bridge_link *link)
 {
-    bool first = gateways_rank(c->catalog.members, bytes_str(k->name), &c->self) == 0;
-    kith_time at_us = k->differs_us + (first ? 0 : BRIDGES_PULL_DELAY + c->self.b[15] * KITH_MS);
-    kith_time retry_us = k->pulled_us ? k->pulled_us + BRIDGES_RETRY : 0;
+    bool first = gateways_rank(c->catalog.members, bytes_str(link->name), &c->self) == 0;
+    kith_time at_us =
+        link->differs_since_us + (first ? 0 : BRIDGES_PULL_DELAY + c->self.b[15] * KITH_MS);
+    kith_time retry_us = link->pulled_us ? link->pulled_us + BRIDGES_RETRY : 0;
 
     return at_us > retry_us ? at_us : retry_us;
 }

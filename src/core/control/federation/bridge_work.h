@@ -20,9 +20,9 @@ struct bridge_work {
     struct silence silence;
     /* Pub/sub forwarding over the bridge. */
     struct crossing crossing;
-    struct egress_audit_mark withheld;
-    uint32_t free; /* This cluster's free CPU in percent, plus 1; 0 if unknown. */
-    bool calls;    /* services of this cluster call the other one's through gateways */
+    struct egress_audit_state withheld_audit;
+    uint32_t free_cpu; /* This cluster's free CPU in percent, plus 1; 0 if unknown. */
+    bool has_callers;  /* services of this cluster call the other one's through gateways */
     struct ulid revoked[REVOKED_MAX];
     uint32_t revoked_n;
 };
@@ -32,12 +32,13 @@ void bridge_work_rebuild(struct bridge_work *w, const struct endpoint_set *ep,
                          const struct context *c, const struct turn *t,
                          const struct bridge *bridge);
 /* Sends a heartbeat with the digest of the exports. */
-void bridge_work_heartbeat(struct turn *t, struct bridge_link *k, const struct bridge_work *w);
+void bridge_work_send_heartbeat(struct turn *t, struct bridge_link *link,
+                                const struct bridge_work *w);
 
 /* Whether the stored imports differ from the digest that the other side announced. */
-bool bridge_link_differs(const struct turn *t, const struct bridge_link *k);
-void bridge_link_pull(struct turn *t, struct bridge_link *k); /* Requests the differences. */
+bool bridge_link_differs(const struct turn *t, const struct bridge_link *link);
+void bridge_link_pull(struct turn *t, struct bridge_link *link); /* Requests the differences. */
 /* Returns when this host may pull: the bridge's top-ranked gateway immediately, other hosts after a staggered delay. */
-kith_time bridge_link_pull_at(const struct context *c, const struct bridge_link *k);
+kith_time bridge_link_pull_at(const struct context *c, const struct bridge_link *link);
 
 #endif

@@ -29,7 +29,7 @@ void bridges_deinit(struct bridges *b)
     remote_kv_deinit(&b->remote_kv);
     realms_deinit(&b->realms);
     keys_wipe(&b->gateway_keys, sizeof(b->gateway_keys));
-    keys_wipe(&b->ring, sizeof(b->ring));
+    keys_wipe(&b->ring_secret, sizeof(b->ring_secret));
 }
 
 void bridges_start(struct bridges *b, const struct event_start *start)
@@ -41,34 +41,35 @@ void bridges_start(struct bridges *b, const struct event_start *start)
 bool bridges_on_row(struct bridges *b, const struct row *row, kith_time now_us)
 {
     bool has_links = b->links != NULL;
-    bool own = row->table == TABLE_ID_BRIDGE ||
-               (has_links && (row->table == TABLE_ID_BRIDGE_STATE || row->table == TABLE_ID_REALM));
+    bool is_bridge_row =
+        row->table == TABLE_ID_BRIDGE ||
+        (has_links && (row->table == TABLE_ID_BRIDGE_STATE || row->table == TABLE_ID_REALM));
 
     if (b->realms.count && table_feeds(row->table, FEEDS_REALMS))
-        b->at_us = kith_time_min(b->at_us, realms_touch(&b->realms));
-    if (!own && !(has_links && table_feeds(row->table, FEEDS_BRIDGES)))
-        return has_links && b->at_us <= now_us;
+        b->deadline_us = kith_time_min(b->deadline_us, realms_invalidate(&b->realms));
+    if (!is_bridge_row && !(has_links && table_feeds(row->table, FEEDS_BRIDGES)))
+        return has_links && b->deadline_us <= now_us;
     if (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC)
         b->relays.loaded = false;
-    if (own)
+    if (is_bridge_row)
         b->dirty = true;
     else if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
         b->dirty = b->dirty || has_links;
     else if (has_links && !b->stale)
-        b->at_us = now_us;
+        b->deadline_us = now_us;
     b->stale = b->stale || has_links;
-    return b->dirty || (has_links && b->at_us <= now_us);
+    return b->dirty || (has_links && b->deadline_us <= now_us);
 }
 
-bool bridges_gateway_keys(struct bridges *b, const struct turn *t, struct curve_pair *ret)
+bool bridges_get_gateway_keys(struct bridges *b, const struct turn *t, struct curve_pair *ret)
 {
     if (!t->ring || key32_is_zero(&t->ring->secret))
         return false;
-    if (key32_compare(&b->ring, &t->ring->secret) != 0) {
+    if (key32_compare(&b->ring_secret, &t->ring->secret) != 0) {
         struct key32 secret;
 
-        b->ring = t->ring->secret;
-        keys_mac(&secret, bytes_of(b->ring.b, sizeof(b->ring.b)), "kith gateway",
+        b->ring_secret = t->ring->secret;
+        keys_mac(&secret, bytes_of(b->ring_secret.b, sizeof(b->ring_secret.b)), "kith gateway",
                  (struct bytes){0});
         keys_curve_pair_from_secret(&b->gateway_keys, &secret);
         keys_wipe(&secret, sizeof(secret));
@@ -77,7 +78,7 @@ bool bridges_gateway_keys(struct bridges *b, const struct turn *t, struct curve_
     return true;
 }
 
-struct bridge_work *bridges_work(struct bridges *b, struct bytes name)
+struct bridge_work *bridges_ensure_work(struct bridges *b, struct bytes name)
 {
     uint32_t i = 0;
 
@@ -93,7 +94,7 @@ struct bridge_work *bridges_work(struct bridges *b, struct bytes name)
 
 const struct exports *bridges_exports(struct bridges *b, struct bytes name)
 {
-    return &bridges_work(b, name)->exports;
+    return &bridges_ensure_work(b, name)->exports;
 }
 
 /* ---- events ---- */
@@ -127,11 +128,11 @@ bool bridges_on_check_result(struct bridges *b, const struct event_checked *e)
 
 /* ---- periodic work ---- */
 
-static kith_time link_expiry_us(const struct bridge_link *k)
+static kith_time link_expiry_us(const struct bridge_link *link)
 {
-    kith_time last_us = k->received_us > k->created_us ? k->received_us : k->created_us;
+    kith_time last_us = link->received_us > link->created_us ? link->received_us : link->created_us;
 
-    return last_us + BRIDGES_LINK_TIMEOUT + 3 * k->rtt_us;
+    return last_us + BRIDGES_LINK_TIMEOUT + 3 * link->rtt_us;
 }
 
 /* The side that joined connects. The inviting side does so only after none of its members was connected for
@@ -139,7 +140,7 @@ static kith_time link_expiry_us(const struct bridge_link *k)
 static bool may_dial(const struct bridge_work *w, const struct context *c, const struct turn *t,
                      const struct bridge *bridge)
 {
-    if (bridge_rows_refused(t, bridge) || !bridge->row.gateways_n ||
+    if (bridge_rows_is_refused(t, bridge) || !bridge->row.gateways_n ||
         ulid_is_zero(&bridge->row.cluster) ||
         gateways_rank(c->catalog.members, bridge->name, &c->self) == GATEWAYS_CARRIERS)
         return false;
@@ -148,12 +149,12 @@ static bool may_dial(const struct bridge_work *w, const struct context *c, const
 }
 
 /* Tracks since when no member is connected to the other side. Returns the next deadline. */
-static kith_time watch_silence(struct bridge_work *w, struct context *c, struct turn *t,
-                               const struct bridge *bridge)
+static kith_time track_outage(struct bridge_work *w, struct context *c, struct turn *t,
+                              const struct bridge *bridge)
 {
     kith_time at_us = KITH_NEVER;
 
-    if (bridge_state_any(t, c->catalog.members, bridge->name)) {
+    if (bridge_state_is_up(t, c->catalog.members, bridge->name)) {
         w->down_since_us = 0;
         return KITH_NEVER;
     }
@@ -162,8 +163,8 @@ static kith_time watch_silence(struct bridge_work *w, struct context *c, struct 
     if (t->now_us < w->down_since_us + BRIDGES_DIAL_BACK)
         at_us = w->down_since_us + BRIDGES_DIAL_BACK;
     if (gateways_rank(c->catalog.members, bridge->name, &c->self) == 0)
-        at_us =
-            kith_time_min(at_us, silence_settle(&w->silence, c, t, bridge->name, w->down_since_us));
+        at_us = kith_time_min(at_us,
+                              silence_reconcile(&w->silence, c, t, bridge->name, w->down_since_us));
     return at_us;
 }
 
@@ -171,14 +172,14 @@ static void dial_gateway(struct bridges *b, struct bridge_work *w, struct contex
                          struct turn *t, const struct bridge *bridge)
 {
     uint32_t rank = gateways_rank(c->catalog.members, bridge->name, &c->self);
-    struct bridge_link *k = bridge_links_add(b->links, bridge);
+    struct bridge_link *link = bridge_links_add(b->links, bridge);
 
-    if (!k)
+    if (!link)
         return;
-    k->uri = bytes_to_str(bridge->row.gateways[(rank + w->attempts++) % bridge->row.gateways_n]);
-    k->gateway_key = bridge->row.gateway;
-    k->created_us = t->now_us;
-    bridge_handshake_start(b, c, t, bridge, k);
+    link->uri = bytes_to_str(bridge->row.gateways[(rank + w->attempts++) % bridge->row.gateways_n]);
+    link->gateway_key = bridge->row.gateway;
+    link->created_us = t->now_us;
+    bridge_handshake_start(b, c, t, bridge, link);
 }
 
 /* Drops the bridge's links that timed out, were refused, lead to a different cluster than the bridge now does, or
@@ -187,63 +188,67 @@ static void drop_dead_links(struct bridge_links *l, const struct turn *t,
                             const struct bridge *bridge)
 {
     for (uint32_t i = l->count; i-- > 0;) {
-        struct bridge_link *k = &l->items[i];
+        struct bridge_link *link = &l->items[i];
 
-        if (bytes_equal_str(bridge->name, k->name) &&
-            (t->now_us >= link_expiry_us(k) || !ulid_equal(&k->cluster, &bridge->row.cluster) ||
-             revoked_has(bridge, &k->node) || bridge_rows_refused(t, bridge)))
-            bridge_links_drop(l, k);
+        if (bytes_equal_str(bridge->name, link->name) &&
+            (t->now_us >= link_expiry_us(link) ||
+             !ulid_equal(&link->cluster, &bridge->row.cluster) ||
+             revoked_has(bridge, &link->node) || bridge_rows_is_refused(t, bridge)))
+            bridge_links_drop(l, link);
     }
 }
 
 /* Sends the hello, heartbeat, topic patterns or pull that is due on a link. Returns the next deadline. */
-static kith_time settle_link(struct bridges *b, const struct bridge_work *w, struct context *c,
-                             struct turn *t, const struct bridge *bridge, struct bridge_link *k)
+static kith_time reconcile_link(struct bridges *b, const struct bridge_work *w, struct context *c,
+                                struct turn *t, const struct bridge *bridge,
+                                struct bridge_link *link)
 {
-    kith_time at_us = link_expiry_us(k);
+    kith_time at_us = link_expiry_us(link);
 
-    if (!k->up) {
+    if (!link->up) {
         bool joins = !key32_is_zero(&bridge->row.secret) && !bridge->row.why.len;
         kith_time retry_us = joins ? BRIDGES_JOIN_RETRY : BRIDGES_RETRY;
 
-        if (t->now_us >= k->hello_us + retry_us)
-            bridge_handshake_start(b, c, t, bridge, k);
+        if (t->now_us >= link->hello_us + retry_us)
+            bridge_handshake_start(b, c, t, bridge, link);
         return kith_time_min(at_us, t->now_us + retry_us);
     }
-    if (k->sent_digest != w->exports.digest || k->calls_out != w->calls ||
-        k->revoked_n != w->revoked_n || t->now_us >= k->beat_us + BRIDGES_BEAT)
-        bridge_work_heartbeat(t, k, w);
-    at_us = kith_time_min(at_us, k->beat_us + BRIDGES_BEAT);
-    at_us = kith_time_min(at_us, crossing_send_wants(&w->crossing, t, k));
-    if (!k->differs_us)
+    if (link->sent_digest != w->exports.digest || link->calls_out != w->has_callers ||
+        link->revoked_n != w->revoked_n || t->now_us >= link->heartbeat_us + BRIDGES_HEARTBEAT)
+        bridge_work_send_heartbeat(t, link, w);
+    at_us = kith_time_min(at_us, link->heartbeat_us + BRIDGES_HEARTBEAT);
+    at_us = kith_time_min(at_us, crossing_send_wants(&w->crossing, t, link));
+    if (!link->differs_since_us)
         return at_us;
-    if (t->now_us < bridge_link_pull_at(c, k))
-        return kith_time_min(at_us, bridge_link_pull_at(c, k));
-    if (!bridge_link_differs(t, k)) { /* Another gateway has pulled meanwhile. */
-        k->differs_us = k->pulled_us = 0;
+    if (t->now_us < bridge_link_pull_at(c, link))
+        return kith_time_min(at_us, bridge_link_pull_at(c, link));
+    if (!bridge_link_differs(t, link)) { /* Another gateway has pulled meanwhile. */
+        link->differs_since_us = link->pulled_us = 0;
         return at_us;
     }
-    bridge_link_pull(t, k);
-    return kith_time_min(at_us, bridge_link_pull_at(c, k));
+    bridge_link_pull(t, link);
+    return kith_time_min(at_us, bridge_link_pull_at(c, link));
 }
 
-static kith_time settle_bridge(struct bridges *b, const struct endpoint_set *ep, struct context *c,
-                               struct turn *t, const struct bridge *bridge, bool stale)
+static kith_time reconcile_bridge(struct bridges *b, const struct endpoint_set *ep,
+                                  struct context *c, struct turn *t, const struct bridge *bridge,
+                                  bool stale)
 {
-    struct bridge_work *w = bridges_work(b, bridge->name);
+    struct bridge_work *w = bridges_ensure_work(b, bridge->name);
 
     drop_dead_links(b->links, t, bridge);
     if (ulid_is_zero(&bridge->row.cluster))
         return KITH_NEVER; /* An invitation that is still unused. */
-    if (!bridge_links_outgoing(b->links, bridge->name) && may_dial(w, c, t, bridge))
+    if (!bridge_links_find_outgoing(b->links, bridge->name) && may_dial(w, c, t, bridge))
         dial_gateway(b, w, c, t, bridge);
-    const struct bridge_link *up = bridge_links_up(b->links, bridge->name);
+    const struct bridge_link *up = bridge_links_find_up(b->links, bridge->name);
 
-    w->calls = relays_calls(&b->relays, c, bridge->name);
-    w->free = bridge_state_free_cpu(t, c->catalog.members);
-    bridge_state_publish(c, t, bridge->name, up, bridge_links_relay(b->links, bridge->name));
-    w->crossing.sends = up && bridge_state_is_first(t, c->catalog.members, bridge->name, &c->self);
-    kith_time at_us = watch_silence(w, c, t, bridge);
+    w->has_callers = relays_has_callers(&b->relays, c, bridge->name);
+    w->free_cpu = bridge_state_free_cpu(t, c->catalog.members);
+    bridge_state_publish(c, t, bridge->name, up, bridge_links_is_relaying(b->links, bridge->name));
+    w->crossing.is_forwarder =
+        up && bridge_state_is_first(t, c->catalog.members, bridge->name, &c->self);
+    kith_time at_us = track_outage(w, c, t, bridge);
 
     if (up) {
         kith_time rebuild_us = w->built_us + (stale ? BRIDGES_DEBOUNCE : BRIDGES_REFRESH);
@@ -256,33 +261,33 @@ static kith_time settle_bridge(struct bridges *b, const struct endpoint_set *ep,
         }
         at_us = kith_time_min(at_us, rebuild_us);
     }
-    at_us = kith_time_min(at_us, realms_settle(b, c, t, bridge, up));
+    at_us = kith_time_min(at_us, realms_reconcile(b, c, t, bridge, up));
     for (uint32_t i = 0; i < b->links->count; i++) {
         if (bytes_equal_str(bridge->name, b->links->items[i].name))
-            at_us = kith_time_min(at_us, settle_link(b, w, c, t, bridge, &b->links->items[i]));
+            at_us = kith_time_min(at_us, reconcile_link(b, w, c, t, bridge, &b->links->items[i]));
     }
     return at_us;
 }
 
 /* Drops the links of removed bridges, and notifies the other side. */
-static void drop_ended(struct bridges *b, struct context *c, struct turn *t)
+static void drop_ended_links(struct bridges *b, struct context *c, struct turn *t)
 {
     struct arena mem = {0};
     struct bridge bridge;
 
     for (uint32_t i = b->links->count; i-- > 0;) {
-        struct bridge_link *k = &b->links->items[i];
+        struct bridge_link *link = &b->links->items[i];
 
-        if (bridge_rows_find(t, bytes_str(k->name), &bridge, &mem))
+        if (bridge_rows_find(t, bytes_str(link->name), &bridge, &mem))
             continue;
         struct buf out = {0};
 
         bridge_end_encode(&out, &(struct bridge_end){0});
-        if (bridge_rows_ended(t, &k->cluster))
-            bridge_link_send(t, k, WIRE_BRIDGE_END, &out);
+        if (bridge_rows_is_ended(t, &link->cluster))
+            bridge_link_send(t, link, WIRE_BRIDGE_END, &out);
         buf_deinit(&out);
-        bridge_state_publish(c, t, bytes_str(k->name), /* up= */ NULL, /* relays= */ false);
-        bridge_links_drop(b->links, k);
+        bridge_state_publish(c, t, bytes_str(link->name), /* up= */ NULL, /* relays= */ false);
+        bridge_links_drop(b->links, link);
     }
     arena_deinit(&mem);
 }
@@ -306,59 +311,60 @@ static void reconnect_if_relocated(struct bridges *b, const struct turn *t)
 static void set_listening(struct bridges *b, struct turn *t, bool wanted)
 {
     struct effect effect = {.kind = EFFECT_GATEWAY};
-    struct curve_pair gate;
+    struct curve_pair keys;
 
-    if (wanted == b->open || (wanted && !bridges_gateway_keys(b, t, &gate)))
+    if (wanted == b->listening || (wanted && !bridges_get_gateway_keys(b, t, &keys)))
         return;
     if (wanted)
         effect.gateway =
-            (struct effect_ring){.ring_public = gate.public_key, .ring_secret = gate.secret};
+            (struct effect_ring){.ring_public = keys.public_key, .ring_secret = keys.secret};
     effects_add(t->out, &effect);
-    b->open = wanted;
+    b->listening = wanted;
 }
 
-static bool any_bridge(const struct turn *t)
+static bool has_bridge_rows(const struct turn *t)
 {
     struct row row = {0};
 
     return state_walk(t->state, TABLE_ID_BRIDGE, &row);
 }
 
-kith_time bridges_settle(struct bridges *b, struct endpoint_set *ep, struct key_store *store,
-                         struct context *c, struct turn *t)
+kith_time bridges_reconcile(struct bridges *b, struct endpoint_set *ep, struct key_store *store,
+                            struct context *c, struct turn *t)
 {
     struct arena mem = {0};
     struct row row = {0};
-    bool any = false, stale = b->stale;
+    bool must_listen = false, stale = b->stale;
     uint32_t n = 0;
 
-    if (!b->dirty && (!b->links || t->now_us < b->at_us))
-        return b->links ? b->at_us : KITH_NEVER;
+    if (!b->dirty && (!b->links || t->now_us < b->deadline_us))
+        return b->links ? b->deadline_us : KITH_NEVER;
     b->dirty = false;
-    if (!b->links && !any_bridge(t))
+    if (!b->links && !has_bridge_rows(t))
         return KITH_NEVER;
     if (!b->links)
         b->links = mem_alloc(sizeof(*b->links));
     b->store = store;
-    drop_ended(b, c, t);
+    drop_ended_links(b, c, t);
     reconnect_if_relocated(b, t);
-    b->at_us = KITH_NEVER;
+    b->deadline_us = KITH_NEVER;
     b->stale = false;
     /* A copy, because rows change below. */
     struct bridge *list = arena_array(&mem, BRIDGES_MAX, sizeof(*list));
 
     while (n < BRIDGES_MAX && bridge_rows_next(t, &row, &list[n], &mem)) {
-        any = any || t->wall_us < list[n].row.ended_ms * KITH_MS + BRIDGES_LINGER;
+        must_listen = must_listen || t->wall_us < list[n].row.ended_ms * KITH_MS + BRIDGES_LINGER;
         n += !list[n].row.ended_ms;
     }
     for (uint32_t i = 0; i < n; i++)
-        b->at_us = kith_time_min(b->at_us, settle_bridge(b, ep, c, t, &list[i], stale));
-    relays_settle(b, ep, c, t, list, n);
-    bridge_state_peers(ep, c, t, list, n);
-    b->at_us = kith_time_min(b->at_us, probing_settle(b, t));
-    b->at_us = kith_time_min(b->at_us, remote_kv_settle(b, t));
-    any = any || n > 0;
-    set_listening(b, t, any && gateways_is_candidate(c->catalog.members, &c->self));
+        b->deadline_us =
+            kith_time_min(b->deadline_us, reconcile_bridge(b, ep, c, t, &list[i], stale));
+    relays_reconcile(b, ep, c, t, list, n);
+    bridge_state_update_failover(ep, c, t, list, n);
+    b->deadline_us = kith_time_min(b->deadline_us, probing_reconcile(b, t));
+    b->deadline_us = kith_time_min(b->deadline_us, remote_kv_reconcile(b, t));
+    must_listen = must_listen || n > 0;
+    set_listening(b, t, must_listen && gateways_is_candidate(c->catalog.members, &c->self));
     arena_deinit(&mem);
-    return b->at_us;
+    return b->deadline_us;
 }

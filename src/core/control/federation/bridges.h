@@ -23,7 +23,7 @@
 #include "core/control/federation/replication.h"
 #include "core/control/federation/standby/realms.h"
 
-#define BRIDGES_BEAT (1 * KITH_SEC)
+#define BRIDGES_HEARTBEAT (1 * KITH_SEC)
 /* A link is dead after this plus three round trips of silence. */
 #define BRIDGES_LINK_TIMEOUT (3 * KITH_SEC)
 #define BRIDGES_RETRY        (1 * KITH_SEC) /* Retry interval of hellos and pulls. */
@@ -42,12 +42,12 @@ struct bridges {                  /* A zeroed struct is valid and empty. */
     struct key32 identity, curve; /* This host's public keys; `curve` is derived on first use. */
     /* Shared by this cluster's gateways; derived from `ring_secret`. */
     struct curve_pair gateway_keys;
-    struct key32 ring;
+    struct key32 ring_secret;
     uint64_t location_hash; /* Hash of the location that was sent in handshakes. */
-    bool open;              /* The gateway socket is listening. */
-    bool dirty;             /* bridges_settle() must run. */
+    bool listening;         /* The gateway socket is listening. */
+    bool dirty;             /* bridges_reconcile() must run. */
     bool stale;             /* The exports may have changed. */
-    kith_time at_us;
+    kith_time deadline_us;
     struct bridge_work *works;
     uint32_t works_n;
     struct bridge_links *links; /* NULL until there is a bridge. */
@@ -58,30 +58,30 @@ struct bridges {                  /* A zeroed struct is valid and empty. */
     struct crossing_inbox inbox;
     struct remote_kv remote_kv;
     struct replication replication;
-    kith_time hellos_us;
+    kith_time hello_window_us;
     uint32_t hellos;
 };
 
 void bridges_deinit(struct bridges *b);
 void bridges_start(struct bridges *b, const struct event_start *start);
 
-/* Call for every changed row. Returns true if bridges_settle() has work. */
+/* Call for every changed row. Returns true if bridges_reconcile() has work. */
 bool bridges_on_row(struct bridges *b, const struct row *row, kith_time now_us);
 /* Drops an outgoing link whose connection went down, so that another gateway is tried immediately. */
 void bridges_on_link(struct bridges *b, const struct event_link *link);
 /* Handles a check result. Returns false if it belongs to another module. */
 bool bridges_on_check_result(struct bridges *b, const struct event_checked *e);
 /* Does the work that is due on all bridges. Returns the time of the next call. */
-kith_time bridges_settle(struct bridges *b, struct endpoint_set *ep, struct key_store *store,
-                         struct context *c, struct turn *t);
+kith_time bridges_reconcile(struct bridges *b, struct endpoint_set *ep, struct key_store *store,
+                            struct context *c, struct turn *t);
 
 /* Returns the runtime state of the named bridge, creating it if needed. */
-struct bridge_work *bridges_work(struct bridges *b, struct bytes name);
+struct bridge_work *bridges_ensure_work(struct bridges *b, struct bytes name);
 /* Returns the exports that this host last built for the bridge. */
 const struct exports *bridges_exports(struct bridges *b, struct bytes name);
 
 /* Gets the key pair of this cluster's gateways. Returns false if the cluster has no keys, or this host has not
  * joined it yet. */
-bool bridges_gateway_keys(struct bridges *b, const struct turn *t, struct curve_pair *ret);
+bool bridges_get_gateway_keys(struct bridges *b, const struct turn *t, struct curve_pair *ret);
 
 #endif

@@ -8,30 +8,30 @@
 #include "core/control/federation/standby/realm_work.h"
 
 static void on_heartbeat(struct bridges *b, struct context *c, struct turn *t,
-                         struct bridge_link *k, struct bytes payload)
+                         struct bridge_link *link, struct bytes payload)
 {
     struct arena mem = {0};
     struct bridge_beat msg;
     struct wire_error err;
 
     if (!bridge_beat_decode(&msg, payload, &mem, &err)) {
-        k->remote_digest = msg.digest;
-        k->remote_count = msg.count;
-        b->dirty = b->dirty || k->calls_in != msg.relays;
-        k->calls_in = msg.relays;
-        k->free = msg.free;
-        if (!bridge_link_differs(t, k))
-            k->differs_us = k->pulled_us = 0;
-        else if (!k->differs_us)
-            k->differs_us = t->now_us;
-        b->at_us = t->now_us;
-        revoked_merge(c, t, bytes_str(k->name), msg.revoked, msg.revoked_n);
+        link->remote_digest = msg.digest;
+        link->remote_count = msg.count;
+        b->dirty = b->dirty || link->calls_in != msg.relays;
+        link->calls_in = msg.relays;
+        link->free_cpu = msg.free;
+        if (!bridge_link_differs(t, link))
+            link->differs_since_us = link->pulled_us = 0;
+        else if (!link->differs_since_us)
+            link->differs_since_us = t->now_us;
+        b->deadline_us = t->now_us;
+        revoked_merge(c, t, bytes_str(link->name), msg.revoked, msg.revoked_n);
     }
     arena_deinit(&mem);
 }
 
 static void on_pull_request(struct bridges *b, const struct endpoint_set *ep,
-                            const struct context *c, struct turn *t, const struct bridge_link *k,
+                            const struct context *c, struct turn *t, const struct bridge_link *link,
                             struct bytes payload)
 {
     struct arena mem = {0};
@@ -41,8 +41,8 @@ static void on_pull_request(struct bridges *b, const struct endpoint_set *ep,
     struct bridge bridge;
 
     if (!bridge_ask_decode(&request, payload, &mem, &err) &&
-        bridge_rows_find(t, bytes_str(k->name), &bridge, &mem)) {
-        struct bridge_work *w = bridges_work(b, bridge.name);
+        bridge_rows_find(t, bytes_str(link->name), &bridge, &mem)) {
+        struct bridge_work *w = bridges_ensure_work(b, bridge.name);
         struct buf out = {0};
 
         if (b->stale || !w->built_us)
@@ -55,13 +55,13 @@ static void on_pull_request(struct bridges *b, const struct endpoint_set *ep,
                                                       .rule = bytes_str("export"),
                                                       .bytes = msg.items[i].row.len});
         bridge_told_encode(&out, &msg);
-        bridge_link_send(t, k, WIRE_BRIDGE_TOLD, &out);
+        bridge_link_send(t, link, WIRE_BRIDGE_TOLD, &out);
         buf_deinit(&out);
     }
     arena_deinit(&mem);
 }
 
-static void on_pull_response(struct context *c, struct turn *t, struct bridge_link *k,
+static void on_pull_response(struct context *c, struct turn *t, struct bridge_link *link,
                              struct bytes payload)
 {
     struct arena mem = {0};
@@ -70,23 +70,23 @@ static void on_pull_response(struct context *c, struct turn *t, struct bridge_li
     struct bridge bridge;
 
     if (!bridge_told_decode(&msg, payload, &mem, &err) &&
-        bridge_rows_find(t, bytes_str(k->name), &bridge, &mem)) {
+        bridge_rows_find(t, bytes_str(link->name), &bridge, &mem)) {
         imports_apply(c, t, bridge.name, &msg);
-        if (!bridge_link_differs(t, k))
-            k->differs_us = k->pulled_us = 0;
+        if (!bridge_link_differs(t, link))
+            link->differs_since_us = link->pulled_us = 0;
         else if (msg.items_n) /* The response was truncated, so pull again soon. */
-            k->pulled_us = t->now_us + BRIDGES_DEBOUNCE - BRIDGES_RETRY;
+            link->pulled_us = t->now_us + BRIDGES_DEBOUNCE - BRIDGES_RETRY;
     }
     arena_deinit(&mem);
 }
 
-static void on_bridge_end(struct context *c, struct turn *t, const struct bridge_link *k)
+static void on_bridge_end(struct context *c, struct turn *t, const struct bridge_link *link)
 {
     struct arena mem = {0};
     struct bridge bridge;
 
-    if (bridge_rows_find(t, bytes_str(k->name), &bridge, &mem)) {
-        effect_log(t->out, LOG_INFO_, "bridge %s was removed by the remote cluster", k->name);
+    if (bridge_rows_find(t, bytes_str(link->name), &bridge, &mem)) {
+        effect_log(t->out, LOG_INFO_, "bridge %s was removed by the remote cluster", link->name);
         bridge_rows_end(c, t, &bridge);
     }
     arena_deinit(&mem);
@@ -95,68 +95,68 @@ static void on_bridge_end(struct context *c, struct turn *t, const struct bridge
 /* In message names, ASK is a request, TOLD a response, BEAT a heartbeat, WANTS a list of topic subscriptions, and
  * PARCEL a batch of bus messages. */
 static void dispatch_link_frame(struct bridges *b, const struct endpoint_set *ep, struct context *c,
-                                struct turn *t, struct bridge_link *k, const struct frame *frame)
+                                struct turn *t, struct bridge_link *link, const struct frame *frame)
 {
-    if (ulid_is_zero(&k->node))
-        k->node = frame->envelope.sender;
-    k->received_us = t->now_us;
+    if (ulid_is_zero(&link->node))
+        link->node = frame->envelope.sender;
+    link->received_us = t->now_us;
     switch (frame->envelope.kind) {
     case WIRE_BRIDGE_WELCOME:
-        bridge_handshake_on_welcome(c, t, k, frame->payload);
+        bridge_handshake_on_welcome(c, t, link, frame->payload);
         b->dirty = true;
         break;
     case WIRE_BRIDGE_REFUSED:
-        bridge_handshake_on_refused(b, c, t, k, frame->payload);
+        bridge_handshake_on_refused(b, c, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_BEAT:
-        on_heartbeat(b, c, t, k, frame->payload);
+        on_heartbeat(b, c, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_ASK:
-        on_pull_request(b, ep, c, t, k, frame->payload);
+        on_pull_request(b, ep, c, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_TOLD:
-        on_pull_response(c, t, k, frame->payload);
+        on_pull_response(c, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_PROBE:
-        probing_on_request(b, c, t, k, frame->payload);
+        probing_on_request(b, c, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_PROBE_TOLD:
-        probing_on_response(b, t, k, frame->payload);
+        probing_on_response(b, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_END:
-        on_bridge_end(c, t, k);
+        on_bridge_end(c, t, link);
         break;
     case WIRE_BRIDGE_REALM:
-        realms_on_state(&b->realms, c, t, k, frame->payload);
+        realms_on_state(&b->realms, c, t, link, frame->payload);
         b->dirty = true;
         break;
     case WIRE_BRIDGE_COPY_ASK:
-        realm_work_on_request(c, t, k, frame->payload);
+        realm_work_on_request(c, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_COPY_TOLD:
-        realms_on_rows(&b->realms, c, t, k, frame->payload);
+        realms_on_rows(&b->realms, c, t, link, frame->payload);
         b->dirty = true;
         break;
     case WIRE_BRIDGE_VOTE:
-        ballot_on_request(b, c, t, k, frame->payload);
+        ballot_on_request(b, c, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_VOTE_TOLD:
-        ballot_on_response(b, c, t, &k->cluster, frame->payload);
+        ballot_on_response(b, c, t, &link->cluster, frame->payload);
         break;
     case WIRE_BRIDGE_WANTS:
-        crossing_on_wants(b, t, k, frame->payload);
+        crossing_on_wants(b, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_MESSAGES:
-        crossing_on_messages(b, c, t, k, frame->payload);
+        crossing_on_messages(b, c, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_PARCEL:
-        replication_on_batch(b, c, t, k, frame->payload);
+        replication_on_batch(b, c, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_READ:
-        remote_kv_on_request(c, t, k, frame->payload);
+        remote_kv_on_request(c, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_READ_TOLD:
-        remote_kv_on_response(b, t, k, frame->payload);
+        remote_kv_on_response(b, t, link, frame->payload);
         break;
     default:
         break; /* A message of a later version. */
@@ -173,13 +173,13 @@ void dispatch_bridge_frame(struct bridges *b, const struct endpoint_set *ep,
     if (!b->links || frame_unpack(&frame, e->frame, &(struct ulid){0}, &err))
         return;
     b->store = store;
-    struct bridge_link *k = bridge_links_find(b->links, e);
+    struct bridge_link *link = bridge_links_find(b->links, e);
 
     if (frame.envelope.kind == WIRE_BRIDGE_HELLO) {
         bridge_handshake_on_hello(b, store, c, t, e, &frame);
         b->dirty = true;
-    } else if (k && ulid_equal(&k->cluster, &frame.envelope.cluster)) {
-        dispatch_link_frame(b, ep, c, t, k, &frame);
+    } else if (link && ulid_equal(&link->cluster, &frame.envelope.cluster)) {
+        dispatch_link_frame(b, ep, c, t, link, &frame);
     } else {
         bridge_handshake_refuse(t, e, /* final= */ false, /* ended= */ false,
                                 "the handshake must come first");

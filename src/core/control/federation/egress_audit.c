@@ -8,15 +8,15 @@ bool egress_audit_is_on(const struct context *c)
     return c->audit->settings.on;
 }
 
-bool egress_audit_is_due(struct egress_audit_mark *s, const struct context *c, const struct turn *t,
-                         uint64_t digest)
+bool egress_audit_is_due(struct egress_audit_state *s, const struct context *c,
+                         const struct turn *t, uint64_t digest)
 {
     int64_t settings_ms = c->audit->settings.changed_ms;
 
-    if (!egress_audit_is_on(c) ||
-        (s->digest == digest && s->settings_ms == settings_ms && t->now_us < s->until_us))
+    if (!egress_audit_is_on(c) || (s->digest == digest && s->settings_changed_ms == settings_ms &&
+                                   t->now_us < s->repeat_at_us))
         return false;
-    *s = (struct egress_audit_mark){digest, settings_ms, t->now_us + EGRESS_AUDIT_REPEAT};
+    *s = (struct egress_audit_state){digest, settings_ms, t->now_us + EGRESS_AUDIT_REPEAT};
     return true;
 }
 

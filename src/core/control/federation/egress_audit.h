@@ -17,16 +17,16 @@
 struct context;
 
 /* When continuously withheld items were last recorded. Zeroed is valid. */
-struct egress_audit_mark {
+struct egress_audit_state {
     uint64_t digest;
-    int64_t settings_ms;
-    kith_time until_us;
+    int64_t settings_changed_ms;
+    kith_time repeat_at_us;
 };
 
 bool egress_audit_is_on(const struct context *c);
 /* Whether the withheld items with this digest must be recorded now. If so, updates *s. */
-bool egress_audit_is_due(struct egress_audit_mark *s, const struct context *c, const struct turn *t,
-                         uint64_t digest);
+bool egress_audit_is_due(struct egress_audit_state *s, const struct context *c,
+                         const struct turn *t, uint64_t digest);
 
 /* Records an item, filling in its cluster and location. For a withheld item, `rule` is the name of a residency rule,
  * EGRESS_AUDIT_ROLE, or empty if the item is not exported. */

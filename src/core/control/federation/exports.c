@@ -17,9 +17,9 @@ static void add_registered(const struct endpoint_set *ep, struct lookup_changes 
     const struct sorted_list *all = &ep->registrations.services;
     const struct registration *r;
 
-    for (struct sorted_list_pos place = {0}; (r = sorted_list_at(all, place)) != NULL;
-         place = sorted_list_next(all, place))
-        lookup_changes_service(names, registration_service(r));
+    for (struct sorted_list_pos pos = {0}; (r = sorted_list_at(all, pos)) != NULL;
+         pos = sorted_list_next(all, pos))
+        lookup_changes_add_name(names, registration_service(r));
 }
 
 static const struct service_spec *spec_of(const struct context *c, struct bytes name)
@@ -37,19 +37,19 @@ static void collect_candidates(const struct endpoint_set *ep, const struct conte
     const struct content *n;
     bool all = false;
 
-    names->on = true;
+    names->enabled = true;
     for (uint32_t i = 0; i < b->row.exports_n; i++) {
         struct bytes pattern = b->row.exports[i];
 
         all = all || (pattern.len && pattern.data[pattern.len - 1] == '*');
-        lookup_changes_service(names, pattern);
+        lookup_changes_add_name(names, pattern);
     }
     NAMES_FOREACH(n, &c->catalog)
     {
         const struct service_spec *spec = all ? NULL : spec_of(c, content_key(n));
 
         if (all || (spec && spec->abroad.to_n))
-            lookup_changes_service(names, content_key(n));
+            lookup_changes_add_name(names, content_key(n));
     }
     if (all)
         add_registered(ep, names);
@@ -67,8 +67,8 @@ static int compare_endpoints(const void *a, const void *b)
 }
 
 /* Omits the mesh address, which is valid only on this host. */
-static const struct pair *public_meta(const struct pair *meta, uint32_t n, uint32_t *ret_n,
-                                      struct arena *mem)
+static const struct pair *filter_public_meta(const struct pair *meta, uint32_t n, uint32_t *ret_n,
+                                             struct arena *mem)
 {
     struct pair *kept = arena_array(mem, n, sizeof(*kept));
 
@@ -94,7 +94,7 @@ static struct remote_endpoint to_remote_endpoint(const struct lookup_endpoint *e
                                   .tags = e->tags,
                                   .tags_n = e->tags_n};
 
-    ret.meta = public_meta(e->meta, e->meta_n, &ret.meta_n, mem);
+    ret.meta = filter_public_meta(e->meta, e->meta_n, &ret.meta_n, mem);
     return ret;
 }
 
@@ -146,7 +146,7 @@ static struct bytes make_row(const struct lookup_service *from, const struct ser
         qsort(list, s.endpoints_n, sizeof(*list), compare_endpoints);
     if (s.endpoints_n > EXPORTS_ENDPOINTS)
         s.endpoints_n = EXPORTS_ENDPOINTS;
-    s.meta = public_meta(from->meta, from->meta_n, &s.meta_n, &scratch);
+    s.meta = filter_public_meta(from->meta, from->meta_n, &s.meta_n, &scratch);
     struct bytes row = encode_to_fit(&s, mem);
 
     arena_deinit(&scratch);
@@ -159,12 +159,12 @@ void exports_deinit(struct exports *e)
     *e = (struct exports){0};
 }
 
-static void add_export(struct exports *ret, const struct leaving *l,
+static void add_export(struct exports *ret, const struct export_permit *l,
                        const struct service_spec *spec, const struct lookup_service *entry)
 {
     struct export *e = &ret->items[ret->items_n++];
 
-    e->name = arena_bytes(&ret->mem, leaving_service(l));
+    e->name = arena_bytes(&ret->mem, export_permit_service(l));
     e->row = make_row(entry, spec, &ret->mem);
     e->hash = hash64_pair(e->name, e->row);
     e->name_hash = hash64(e->name);
@@ -179,8 +179,8 @@ static void add_withheld(struct exports *ret, struct bytes name, struct bytes ru
         arena_printf(&ret->mem, BYTES_FMT " (" BYTES_FMT ")", BYTES_ARG(name), BYTES_ARG(rule)));
 }
 
-void exports_make(struct exports *ret, const struct endpoint_set *ep, const struct context *c,
-                  const struct bridge *b, const struct residency_row *rules)
+void exports_build(struct exports *ret, const struct endpoint_set *ep, const struct context *c,
+                   const struct bridge *b, const struct residency_row *rules)
 {
     struct lookup_changes names = {0};
     struct lookup_service s;
@@ -195,14 +195,14 @@ void exports_make(struct exports *ret, const struct endpoint_set *ep, const stru
     ret->withheld = arena_array(&ret->mem, EXPORTS_MAX, sizeof(*ret->withheld));
     TREE_FOREACH (n, changed_names, &names.names) {
         const struct service_spec *spec = spec_of(c, n->name);
-        const struct leaving *l = may_leave(n->name, spec, b, rules, &rule, &scratch);
+        const struct export_permit *l = may_leave(n->name, spec, b, rules, &rule, &scratch);
 
         if (ret->items_n == EXPORTS_MAX || ret->withheld_n == EXPORTS_MAX)
             break;
         bool exists = l && lookups_find(ep, c, n->name, &s, &scratch);
 
-        if (exists &&
-            bridge_may(&c->rolebook, b->name, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
+        if (exists && bridge_role_allows(&c->rolebook, b->name, ACCESS_RIGHT_SEE,
+                                         OBJECT_KIND_SERVICE, n->name))
             add_export(ret, l, spec, &s);
         else if (exists)
             add_withheld(ret, n->name, bytes_str(EGRESS_AUDIT_ROLE));
@@ -214,12 +214,12 @@ void exports_make(struct exports *ret, const struct endpoint_set *ep, const stru
     lookup_changes_deinit(&names);
 }
 
-struct exports_why exports_explain(const struct endpoint_set *ep, const struct context *c,
-                                   const struct bridge *b, const struct residency_row *rules,
-                                   struct bytes service, struct arena *mem)
+struct export_record exports_explain(const struct endpoint_set *ep, const struct context *c,
+                                     const struct bridge *b, const struct residency_row *rules,
+                                     struct bytes service, struct arena *mem)
 {
     const struct service_spec *spec = spec_of(c, service);
-    struct exports_why ret = {0};
+    struct export_record ret = {0};
     struct lookup_service s;
 
     ret.allowed = may_leave(service, spec, b, rules, &ret.rule, mem) != NULL;

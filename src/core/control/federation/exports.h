@@ -36,19 +36,19 @@ struct exports { /* A zeroed struct is valid and empty. */
 };
 
 /* Rebuilds *ret, freeing its previous contents. */
-void exports_make(struct exports *ret, const struct endpoint_set *ep, const struct context *c,
-                  const struct bridge *b, const struct residency_row *rules);
+void exports_build(struct exports *ret, const struct endpoint_set *ep, const struct context *c,
+                   const struct bridge *b, const struct residency_row *rules);
 void exports_deinit(struct exports *e);
 
 /* The export status of one service. */
-struct exports_why {
+struct export_record {
     bool allowed;
     struct bytes rule;    /* The residency rule that withholds it, or empty. */
     uint32_t endpoints_n; /* Number of exported endpoints. */
 };
-struct exports_why exports_explain(const struct endpoint_set *ep, const struct context *c,
-                                   const struct bridge *b, const struct residency_row *rules,
-                                   struct bytes service, struct arena *mem);
+struct export_record exports_explain(const struct endpoint_set *ep, const struct context *c,
+                                     const struct bridge *b, const struct residency_row *rules,
+                                     struct bytes service, struct arena *mem);
 
 /* Builds the response to a pull: the name hashes of all exports, and the rows whose hashes the request lacks. */
 void exports_diff(const struct exports *e, const struct bridge_ask *request,

@@ -20,7 +20,7 @@ static bool has_tag(const struct member *m)
 }
 
 /* Dead members count, so that an outage of the tagged gateways does not turn all members into gateways. */
-static bool any_tagged(const struct members *members)
+static bool has_tagged_member(const struct members *members)
 {
     const struct member *m = members_first(members);
 
@@ -33,7 +33,7 @@ bool gateways_is_candidate(const struct members *members, const struct ulid *nod
 {
     const struct member *m = members_get(members, node);
 
-    return m && m->state == MEMBER_STATE_ALIVE && (has_tag(m) || !any_tagged(members));
+    return m && m->state == MEMBER_STATE_ALIVE && (has_tag(m) || !has_tagged_member(members));
 }
 
 static uint32_t feature_level(const struct member *m)
@@ -44,7 +44,7 @@ static uint32_t feature_level(const struct member *m)
 uint32_t gateways_rank(const struct members *members, struct bytes bridge, const struct ulid *node)
 {
     uint64_t own = hash64_pair(bridge, ulid_bytes(node));
-    bool tagged = any_tagged(members);
+    bool tagged = has_tagged_member(members);
     uint32_t before = 0;
 
     if (!gateways_is_candidate(members, node))
@@ -76,7 +76,8 @@ static uint32_t port_of(struct bytes uri, size_t *ret_host_len)
                : 0;
 }
 
-uint32_t gateways_own(const struct members *members, const struct bytes **ret, struct arena *mem)
+uint32_t gateways_list_own(const struct members *members, const struct bytes **ret,
+                           struct arena *mem)
 {
     struct bytes *list = arena_array(mem, GATEWAYS_ADVERTISED_MAX, sizeof(*list));
     uint32_t n = 0;
@@ -106,7 +107,7 @@ static bool is_host(struct bytes host)
     return host.len > 0;
 }
 
-struct bytes gateways_uri(struct bytes text, struct arena *mem)
+struct bytes gateways_parse_uri(struct bytes text, struct arena *mem)
 {
     bool bracket = text.len && text.data[text.len - 1] == ']';
     size_t host = text.len;
@@ -124,7 +125,7 @@ struct bytes gateways_uri(struct bytes text, struct arena *mem)
         arena_printf(mem, TCP BYTES_FMT ":%u", BYTES_ARG(name), port ? port : PORT_BRIDGE));
 }
 
-struct bytes gateways_relay(struct bytes uri, struct arena *mem)
+struct bytes gateways_relay_address(struct bytes uri, struct arena *mem)
 {
     size_t host = 0;
     uint32_t port = port_of(uri, &host);

@@ -23,13 +23,14 @@ bool gateways_is_candidate(const struct members *members, const struct ulid *nod
 uint32_t gateways_rank(const struct members *members, struct bytes bridge, const struct ulid *node);
 
 /* Lists the URIs of this cluster's gateways, derived from their member addresses, in mem. Returns their number. */
-uint32_t gateways_own(const struct members *members, const struct bytes **ret, struct arena *mem);
+uint32_t gateways_list_own(const struct members *members, const struct bytes **ret,
+                           struct arena *mem);
 
 /* Converts HOST, HOST:PORT or tcp://HOST:PORT to a URI in mem; empty if the text is invalid. */
-struct bytes gateways_uri(struct bytes text, struct arena *mem);
+struct bytes gateways_parse_uri(struct bytes text, struct arena *mem);
 /* Returns the HOST:PORT at which a gateway accepts relayed calls (endpoints/relayed.h): the URI's port plus 1.
  * Allocated in mem; empty if the URI is invalid. */
-struct bytes gateways_relay(struct bytes uri, struct arena *mem);
+struct bytes gateways_relay_address(struct bytes uri, struct arena *mem);
 /* Whether the URI's host is a private, link-local or loopback address. */
 bool gateways_is_private(struct bytes uri);
 

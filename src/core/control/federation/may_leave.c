@@ -6,22 +6,22 @@
 
 #include <string.h>
 
-struct leaving {
+struct export_permit {
     struct bytes service;
 };
 
 /* EU/DE is in EU; EUROPE is not. */
-static bool is_in_region(struct bytes place, struct bytes region)
+static bool is_in_region(struct bytes location, struct bytes region)
 {
-    return region.len && bytes_starts(place, region) &&
-           (place.len == region.len || place.data[region.len] == '/');
+    return region.len && bytes_starts(location, region) &&
+           (location.len == region.len || location.data[region.len] == '/');
 }
 
-static bool allows_location(const struct residency_rule *rule, struct bytes place)
+static bool allows_location(const struct residency_rule *rule, struct bytes location)
 {
     uint32_t i = 0;
 
-    while (i < rule->stay_n && !is_in_region(place, rule->stay[i]))
+    while (i < rule->stay_n && !is_in_region(location, rule->stay[i]))
         i++;
     return i < rule->stay_n;
 }
@@ -48,9 +48,9 @@ static bool is_exported(struct bytes service, const struct service_spec *spec,
            (spec && may_leave_by_file(spec, to->name));
 }
 
-const struct leaving *may_leave(struct bytes service, const struct service_spec *spec,
-                                const struct bridge *to, const struct residency_row *rules,
-                                struct bytes *ret_rule, struct arena *mem)
+const struct export_permit *may_leave(struct bytes service, const struct service_spec *spec,
+                                      const struct bridge *to, const struct residency_row *rules,
+                                      struct bytes *ret_rule, struct arena *mem)
 {
     *ret_rule = (struct bytes){0};
     if (service.len > BRIDGE_ITEM_NAME_MAX || memchr(service.data, '@', service.len) ||
@@ -65,14 +65,14 @@ const struct leaving *may_leave(struct bytes service, const struct service_spec 
             return NULL;
         }
     }
-    struct leaving *l = arena_alloc(mem, sizeof(*l));
+    struct export_permit *permit = arena_alloc(mem, sizeof(*permit));
 
-    l->service = service;
-    return l;
+    permit->service = service;
+    return permit;
 }
 
-struct bytes may_leave_copy_rule(struct bytes service, struct bytes key, const struct bridge *to,
-                                 const struct residency_row *rules)
+struct bytes may_leave_find_copy_rule(struct bytes service, struct bytes key,
+                                      const struct bridge *to, const struct residency_row *rules)
 {
     for (uint32_t i = 0; i < rules->rules_n; i++) {
         const struct residency_rule *rule = &rules->rules[i];
@@ -85,20 +85,20 @@ struct bytes may_leave_copy_rule(struct bytes service, struct bytes key, const s
     return (struct bytes){0};
 }
 
-struct bytes leaving_service(const struct leaving *l)
+struct bytes export_permit_service(const struct export_permit *permit)
 {
-    return l->service;
+    return permit->service;
 }
 
 bool may_leave_key(struct bytes key, const struct bridge *to, const struct residency_row *rules)
 {
     return prefixes_match(to->row.keys, to->row.keys_n, key) &&
            !bytes_starts(key, bytes_str(REALM_DRILL_KEYS)) &&
-           !may_leave_copy_rule(/* service= */ (struct bytes){0}, key, to, rules).len;
+           !may_leave_find_copy_rule(/* service= */ (struct bytes){0}, key, to, rules).len;
 }
 
 /* Streams and queues share a namespace, so a rule applies whether it lists the name as a stream or as a queue. */
-struct bytes may_leave_messages_rule(struct bytes name, const struct bridge *to,
+struct bytes may_leave_find_bus_rule(struct bytes name, const struct bridge *to,
                                      const struct residency_row *rules)
 {
     for (uint32_t i = 0; i < rules->rules_n; i++) {
@@ -118,7 +118,7 @@ bool may_leave_messages(struct bytes name, bool queue, const struct bridge *to,
     return bus_stream_is_exportable(name) &&
            (queue ? patterns_match(to->row.queues, to->row.queues_n, name)
                   : patterns_match(to->row.streams, to->row.streams_n, name)) &&
-           !may_leave_messages_rule(name, to, rules).len;
+           !may_leave_find_bus_rule(name, to, rules).len;
 }
 
 static void add_patterns(struct pattern **list, uint32_t *n, const struct bytes *texts,
@@ -133,10 +133,10 @@ static void add_patterns(struct pattern **list, uint32_t *n, const struct bytes 
     *list = all;
 }
 
-void may_leave_topics(const struct bridge *to, const struct residency_row *rules,
-                      struct leaving_topics *ret, struct arena *mem)
+void may_leave_parse_topics(const struct bridge *to, const struct residency_row *rules,
+                            struct egress_topics *ret, struct arena *mem)
 {
-    *ret = (struct leaving_topics){0};
+    *ret = (struct egress_topics){0};
     if (!to->row.topics_n)
         return;
     add_patterns(&ret->exported, &ret->exported_n, to->row.topics, to->row.topics_n, mem);
@@ -157,14 +157,14 @@ static bool any_match(const struct pattern *list, uint32_t n, const struct topic
     return i < n;
 }
 
-bool may_leave_topic(const struct leaving_topics *l, const struct topic *topic)
+bool may_leave_topic(const struct egress_topics *topics, const struct topic *topic)
 {
-    return any_match(l->exported, l->exported_n, topic) &&
-           !any_match(l->withheld, l->withheld_n, topic);
+    return any_match(topics->exported, topics->exported_n, topic) &&
+           !any_match(topics->withheld, topics->withheld_n, topic);
 }
 
-struct bytes may_leave_topic_rule(const struct topic *topic, const struct bridge *to,
-                                  const struct residency_row *rules)
+struct bytes may_leave_find_topic_rule(const struct topic *topic, const struct bridge *to,
+                                       const struct residency_row *rules)
 {
     struct pattern pattern;
 

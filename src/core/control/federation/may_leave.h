@@ -13,39 +13,39 @@
 #include "lib/base/arena.h"
 #include "lib/base/pattern.h"
 
-struct leaving;
+struct export_permit;
 
 /* Returns a proof, in mem, that the service may be exported, or NULL. Then *ret_rule names the residency rule that
  * withholds it, or is empty if it is not exported at all. `spec` is NULL for a service without a specification. */
-const struct leaving *may_leave(struct bytes service, const struct service_spec *spec,
-                                const struct bridge *to, const struct residency_row *rules,
-                                struct bytes *ret_rule, struct arena *mem);
+const struct export_permit *may_leave(struct bytes service, const struct service_spec *spec,
+                                      const struct bridge *to, const struct residency_row *rules,
+                                      struct bytes *ret_rule, struct arena *mem);
 /* Returns the residency rule that withholds a service or key from its realm's standby cluster (copies.h), or an
  * empty string. Checks `key` if `service` is empty. */
-struct bytes may_leave_copy_rule(struct bytes service, struct bytes key, const struct bridge *to,
-                                 const struct residency_row *rules);
+struct bytes may_leave_find_copy_rule(struct bytes service, struct bytes key,
+                                      const struct bridge *to, const struct residency_row *rules);
 /* Whether the service's own specification exports it to the bridge. */
 bool may_leave_by_file(const struct service_spec *spec, struct bytes bridge);
 /* Whether the key is exported to the other cluster, and not withheld. */
 bool may_leave_key(struct bytes key, const struct bridge *to, const struct residency_row *rules);
 /* Returns the residency rule that withholds a stream or queue of the message bus from the cluster, or an empty
  * string. */
-struct bytes may_leave_messages_rule(struct bytes name, const struct bridge *to,
+struct bytes may_leave_find_bus_rule(struct bytes name, const struct bridge *to,
                                      const struct residency_row *rules);
 /* Whether the queue or stream is exported to the cluster, and not withheld. */
 bool may_leave_messages(struct bytes name, bool queue, const struct bridge *to,
                         const struct residency_row *rules);
 /* The parsed topic patterns of a bridge, built once for many messages. */
-struct leaving_topics { /* A zeroed struct allows nothing. */
+struct egress_topics { /* A zeroed struct allows nothing. */
     struct pattern *exported, *withheld;
     uint32_t exported_n, withheld_n;
 };
-void may_leave_topics(const struct bridge *to, const struct residency_row *rules,
-                      struct leaving_topics *ret, struct arena *mem);
-bool may_leave_topic(const struct leaving_topics *l, const struct topic *topic);
+void may_leave_parse_topics(const struct bridge *to, const struct residency_row *rules,
+                            struct egress_topics *ret, struct arena *mem);
+bool may_leave_topic(const struct egress_topics *topics, const struct topic *topic);
 /* Returns the residency rule that withholds a topic from the cluster, or an empty string. */
-struct bytes may_leave_topic_rule(const struct topic *topic, const struct bridge *to,
-                                  const struct residency_row *rules);
-struct bytes leaving_service(const struct leaving *l);
+struct bytes may_leave_find_topic_rule(const struct topic *topic, const struct bridge *to,
+                                       const struct residency_row *rules);
+struct bytes export_permit_service(const struct export_permit *permit);
 
 #endif

@@ -15,15 +15,15 @@
 struct probing_task {
     struct arena mem;
     char bridge[BRIDGE_NAME_MAX + 1];
-    uint64_t first;          /* number of the first check */
+    uint64_t first_check;    /* number of the first check */
     struct probe_way *paths; /* Paths tested from this host; in mem, with their strings. */
-    const struct probe_way *theirs;
-    uint32_t paths_n, results_n, theirs_n;
-    bool waits;           /* The other side's results are pending. */
+    const struct probe_way *remote_paths;
+    uint32_t paths_n, results_n, remote_paths_n;
+    bool awaits_remote;   /* The other side's results are pending. */
     struct ulid node;     /* The remote gateway that requested the probe, or zero. */
-    uint64_t number;      /* The number of that gateway's request. */
+    uint64_t request_id;  /* The number of that gateway's request. */
     struct requester who; /* The requesting client, if `node` is zero. */
-    kith_time until_us;
+    kith_time deadline_us;
 };
 
 static void remove_task(struct probing *p, uint32_t i)
@@ -55,7 +55,7 @@ static void probe_address(struct probing_task *task, const struct context *c, st
     if (!colon || task->paths_n == PATHS_MAX)
         return;
     effect.check =
-        (struct effect_check){.number = task->first + task->paths_n,
+        (struct effect_check){.number = task->first_check + task->paths_n,
                               .kind = CHECK_KIND_TCP,
                               .addr = bytes_of(to.data, colon - 1),
                               .port = (uint16_t)port,
@@ -79,8 +79,9 @@ static struct probing_task *start_task(struct bridges *b, struct context *c, str
         p->tasks = mem_alloc(PROBING_MAX * sizeof(*p->tasks));
     struct probing_task *task = &p->tasks[p->count++];
 
-    *task = (struct probing_task){.first = CHECK_NUMBER_BASE + (p->last += PATHS_MAX),
-                                  .until_us = t->now_us + PROBING_TIMEOUT};
+    *task = (struct probing_task){.first_check =
+                                      CHECK_NUMBER_BASE + (p->last_check_offset += PATHS_MAX),
+                                  .deadline_us = t->now_us + PROBING_TIMEOUT};
     memcpy(task->bridge, bridge->name.data, bridge->name.len);
     task->paths = arena_array(&task->mem, PATHS_MAX, sizeof(*task->paths));
     for (uint32_t i = 0; i < bridge->row.gateways_n; i++) {
@@ -89,8 +90,8 @@ static struct probing_task *start_task(struct bridges *b, struct context *c, str
         if (!bytes_starts(uri, bytes_str(tcp)))
             continue;
         probe_address(task, c, t, bytes_of(uri.data + strlen(tcp), uri.len - strlen(tcp)));
-        if (relays_calls(&b->relays, c, bridge->name))
-            probe_address(task, c, t, gateways_relay(uri, &task->mem));
+        if (relays_has_callers(&b->relays, c, bridge->name))
+            probe_address(task, c, t, gateways_relay_address(uri, &task->mem));
     }
     b->dirty = c->dirty = true;
     return task;
@@ -101,9 +102,9 @@ bool probing_on_check_result(struct probing *p, const struct event_checked *e)
     for (uint32_t i = 0; i < p->count; i++) {
         struct probing_task *task = &p->tasks[i];
 
-        if (e->number < task->first || e->number >= task->first + task->paths_n)
+        if (e->number < task->first_check || e->number >= task->first_check + task->paths_n)
             continue;
-        task->paths[e->number - task->first].reached = e->ok;
+        task->paths[e->number - task->first_check].reached = e->ok;
         task->results_n++;
         return true;
     }
@@ -113,14 +114,14 @@ bool probing_on_check_result(struct probing *p, const struct event_checked *e)
 /* ---- the other side ---- */
 
 static void request_remote_probe(struct probing_task *task, struct turn *t,
-                                 const struct bridge_link *k)
+                                 const struct bridge_link *link)
 {
     struct buf out = {0};
 
-    bridge_probe_encode(&out, &(struct bridge_probe){.number = task->first});
-    bridge_link_send(t, k, WIRE_BRIDGE_PROBE, &out);
+    bridge_probe_encode(&out, &(struct bridge_probe){.number = task->first_check});
+    bridge_link_send(t, link, WIRE_BRIDGE_PROBE, &out);
     buf_deinit(&out);
-    task->waits = true;
+    task->awaits_remote = true;
 }
 
 void probing_on_request(struct bridges *b, struct context *c, struct turn *t,
@@ -137,7 +138,7 @@ void probing_on_request(struct bridges *b, struct context *c, struct turn *t,
 
         if (task) {
             task->node = from->node;
-            task->number = request.number;
+            task->request_id = request.number;
         }
     }
     arena_deinit(&mem);
@@ -154,8 +155,9 @@ void probing_on_response(struct bridges *b, struct turn *t, const struct bridge_
 
     (void)t;
     if (!bridge_probe_told_decode(&response, payload, &mem, &err)) {
-        while (i < p->count && !(p->tasks[i].waits && p->tasks[i].first == response.number &&
-                                 bytes_equal_str(bytes_str(p->tasks[i].bridge), from->name)))
+        while (i < p->count &&
+               !(p->tasks[i].awaits_remote && p->tasks[i].first_check == response.number &&
+                 bytes_equal_str(bytes_str(p->tasks[i].bridge), from->name)))
             i++;
         if (i < p->count) {
             struct probing_task *task = &p->tasks[i];
@@ -169,9 +171,9 @@ void probing_on_response(struct bridges *b, struct turn *t, const struct bridge_
                                              .to = arena_bytes(&task->mem, response.ways[k].to),
                                              .reached = response.ways[k].reached};
             }
-            task->theirs = list;
-            task->theirs_n = response.ways_n;
-            task->waits = false;
+            task->remote_paths = list;
+            task->remote_paths_n = response.ways_n;
+            task->awaits_remote = false;
             b->dirty = true;
         }
     }
@@ -193,7 +195,7 @@ void probing_start(struct bridges *b, struct key_store *store, struct context *c
         requester_fail(t, &who, FAIL_CODE_BAD_REQUEST, err.why);
     } else if (remote_request_route(b, store, c, t, in, &who, request.name, &bridge, &mem)) {
         struct probing_task *task = start_task(b, c, t, &bridge);
-        const struct bridge_link *up = remote_request_link(b, bridge.name);
+        const struct bridge_link *up = remote_request_find_link(b, bridge.name);
 
         if (task)
             task->who = who;
@@ -207,15 +209,16 @@ void probing_start(struct bridges *b, struct key_store *store, struct context *c
 
 static void respond_to_client(struct turn *t, struct probing_task *task)
 {
-    struct probe_way *all = arena_array(&task->mem, task->paths_n + task->theirs_n, sizeof(*all));
+    struct probe_way *all =
+        arena_array(&task->mem, task->paths_n + task->remote_paths_n, sizeof(*all));
     struct buf out = {0};
 
     if (task->paths_n)
         memcpy(all, task->paths, task->paths_n * sizeof(*all));
-    if (task->theirs_n)
-        memcpy(all + task->paths_n, task->theirs, task->theirs_n * sizeof(*all));
+    if (task->remote_paths_n)
+        memcpy(all + task->paths_n, task->remote_paths, task->remote_paths_n * sizeof(*all));
     bridge_probed_encode(
-        &out, &(struct bridge_probed){.ways = all, .ways_n = task->paths_n + task->theirs_n});
+        &out, &(struct bridge_probed){.ways = all, .ways_n = task->paths_n + task->remote_paths_n});
     requester_respond(t, &task->who, WIRE_BRIDGE_PROBED, &out);
     buf_deinit(&out);
 }
@@ -224,7 +227,7 @@ static void respond_to_gateway(const struct bridges *b, struct turn *t,
                                const struct probing_task *task)
 {
     struct bridge_probe_told response = {
-        .number = task->number, .ways = task->paths, .ways_n = task->paths_n};
+        .number = task->request_id, .ways = task->paths, .ways_n = task->paths_n};
     struct buf out = {0};
     uint32_t i = 0;
 
@@ -237,7 +240,7 @@ static void respond_to_gateway(const struct bridges *b, struct turn *t,
     buf_deinit(&out);
 }
 
-kith_time probing_settle(struct bridges *b, struct turn *t)
+kith_time probing_reconcile(struct bridges *b, struct turn *t)
 {
     struct probing *p = &b->probing;
     kith_time at_us = KITH_NEVER;
@@ -245,8 +248,9 @@ kith_time probing_settle(struct bridges *b, struct turn *t)
     for (uint32_t i = p->count; i-- > 0;) {
         struct probing_task *task = &p->tasks[i];
 
-        if (t->now_us < task->until_us && (task->results_n < task->paths_n || task->waits)) {
-            at_us = kith_time_min(at_us, task->until_us);
+        if (t->now_us < task->deadline_us &&
+            (task->results_n < task->paths_n || task->awaits_remote)) {
+            at_us = kith_time_min(at_us, task->deadline_us);
             continue;
         }
         if (ulid_is_zero(&task->node))

@@ -16,7 +16,7 @@ struct probing_task;
 struct probing { /* A zeroed struct is valid and empty. */
     struct probing_task *tasks;
     uint32_t count;
-    uint64_t last;
+    uint64_t last_check_offset;
 };
 
 void probing_deinit(struct probing *p);
@@ -32,6 +32,6 @@ void probing_on_response(struct bridges *b, struct turn *t, const struct bridge_
 /* Handles a check result. Returns false if it belongs to another module. */
 bool probing_on_check_result(struct probing *p, const struct event_checked *e);
 /* Responds to the probes that completed or timed out. Returns the next deadline. */
-kith_time probing_settle(struct bridges *b, struct turn *t);
+kith_time probing_reconcile(struct bridges *b, struct turn *t);
 
 #endif

@@ -32,11 +32,12 @@ static bool has_name(const struct bytes *list, uint32_t n, struct bytes name)
 
 static void add_call(struct relays *r, struct bytes bridge)
 {
-    if (!has_name(r->calls, r->calls_n, bridge) && r->calls_n < BRIDGES_MAX)
-        r->calls[r->calls_n++] = arena_bytes(&r->mem, bridge);
+    if (!has_name(r->called_bridges, r->called_bridges_n, bridge) &&
+        r->called_bridges_n < BRIDGES_MAX)
+        r->called_bridges[r->called_bridges_n++] = arena_bytes(&r->mem, bridge);
 }
 
-static void read_text(struct relays *r, struct bytes text)
+static void scan_text_for_calls(struct relays *r, struct bytes text)
 {
     struct variable v = {0};
 
@@ -48,14 +49,14 @@ static void read_text(struct relays *r, struct bytes text)
     }
 }
 
-static void read_spec(struct relays *r, const struct service_spec *spec)
+static void scan_spec_for_calls(struct relays *r, const struct service_spec *spec)
 {
     for (uint32_t i = 0; i < spec->argv_n; i++)
-        read_text(r, spec->argv[i]);
+        scan_text_for_calls(r, spec->argv[i]);
     for (uint32_t i = 0; i < spec->env_n; i++)
-        read_text(r, spec->env[i].value);
+        scan_text_for_calls(r, spec->env[i].value);
     for (uint32_t i = 0; i < spec->files_n; i++)
-        read_text(r, spec->files[i].text);
+        scan_text_for_calls(r, spec->files[i].text);
 }
 
 /* Also applies to a stopped service, whose callers still fail over. */
@@ -65,47 +66,47 @@ static void read_failover(struct relays *r, const struct service_spec *spec)
         add_call(r, spec->abroad.failover[i]);
 }
 
-bool relays_calls(struct relays *r, const struct context *c, struct bytes bridge)
+bool relays_has_callers(struct relays *r, const struct context *c, struct bytes bridge)
 {
     struct service *s;
 
     if (!r->loaded) {
         arena_reset(&r->mem);
-        r->calls = arena_array(&r->mem, BRIDGES_MAX, sizeof(*r->calls));
-        r->calls_n = 0;
+        r->called_bridges = arena_array(&r->mem, BRIDGES_MAX, sizeof(*r->called_bridges));
+        r->called_bridges_n = 0;
         SERVICES_FOREACH(s, &c->catalog)
         {
             const struct service_spec *spec = service_spec(&c->catalog, s);
 
-            if (spec && service_active(&c->catalog, s))
-                read_spec(r, spec);
+            if (spec && service_is_active(&c->catalog, s))
+                scan_spec_for_calls(r, spec);
             if (spec && service_exists(&c->catalog, s))
                 read_failover(r, spec);
         }
         r->loaded = true;
     }
-    return has_name(r->calls, r->calls_n, bridge) ||
-           has_name(r->calls, r->calls_n, bytes_str(FAILOVER_NEAR));
+    return has_name(r->called_bridges, r->called_bridges_n, bridge) ||
+           has_name(r->called_bridges, r->called_bridges_n, bytes_str(FAILOVER_NEAR));
 }
 
 /* ---- the relay CA ---- */
 
-static void open_authority(struct mesh_authority *ret, struct bridges *b, const struct turn *t)
+static void derive_ca(struct mesh_authority *ret, struct bridges *b, const struct turn *t)
 {
-    struct curve_pair gate;
+    struct curve_pair keys;
 
-    (void)bridges_gateway_keys(b, t, &gate); /* Refreshes b->ring_secret. */
-    mesh_authority_derive(ret, &t->post->cluster, &b->ring);
-    keys_wipe(&gate, sizeof(gate));
+    (void)bridges_get_gateway_keys(b, t, &keys); /* Refreshes b->ring_secret. */
+    mesh_authority_derive(ret, &t->post->cluster, &b->ring_secret);
+    keys_wipe(&keys, sizeof(keys));
 }
 
-const struct mesh_authority_row *relays_authority(struct bridges *b, const struct turn *t,
-                                                  struct arena *mem)
+const struct mesh_authority_row *relays_make_ca(struct bridges *b, const struct turn *t,
+                                                struct arena *mem)
 {
     struct mesh_authority_row *row = arena_alloc(mem, sizeof(*row));
     struct mesh_authority own;
 
-    open_authority(&own, b, t);
+    derive_ca(&own, b, t);
     mesh_authority_make_row(row, &own, &t->post->cluster, &own.pair, mem);
     keys_wipe(&own, sizeof(own));
     return row;
@@ -135,7 +136,7 @@ static void find_local_gateways(struct relayed_route *route, const struct contex
     for (const struct member *m = members_first(c->catalog.members);
          m && route->gateways_n < RELAYED_GATEWAYS_MAX; m = members_next(c->catalog.members, m)) {
         if (m->row && m->row->feature >= FEATURE_RELAYS &&
-            bridge_state_of(t, m, route->bridge, &status, mem) && status.up)
+            bridge_state_read(t, m, route->bridge, &status, mem) && status.up)
             route->gateways[route->gateways_n++] =
                 (struct relayed_gateway){.node = m->id, .host = arena_bytes(mem, m->row->host)};
     }
@@ -147,7 +148,7 @@ static void add_gateways(struct relay_way *route, const struct bridge *bridge, s
 
     route->gateways = list;
     for (uint32_t i = 0; i < bridge->row.gateways_n; i++) {
-        list[route->gateways_n] = gateways_relay(bridge->row.gateways[i], mem);
+        list[route->gateways_n] = gateways_relay_address(bridge->row.gateways[i], mem);
         route->gateways_n += list[route->gateways_n].len > 0;
     }
 }
@@ -173,7 +174,8 @@ static void add_served(struct relayed *r, struct relay_way *route, const struct 
     for (uint32_t i = 0; i < e->items_n; i++) {
         struct bytes name = arena_bytes(&r->mem, e->items[i].name);
 
-        if (!bridge_may(&c->rolebook, bridge, ACCESS_RIGHT_WRITE, OBJECT_KIND_SERVICE, name))
+        if (!bridge_role_allows(&c->rolebook, bridge, ACCESS_RIGHT_WRITE, OBJECT_KIND_SERVICE,
+                                name))
             continue;
         list[route->services_n++] = name;
         if (!has_name(all, r->served_n, name))
@@ -195,9 +197,9 @@ static bool configure_bridge(struct bridges *b, struct relayed *r, struct relay_
     if (!bridge->row.relay || ulid_is_zero(&bridge->row.cluster))
         return false;
     *route = (struct relay_way){.cluster = bridge->row.cluster, .authority = *bridge->row.relay};
-    if (gateway && relays_calls(&b->relays, c, bridge->name))
+    if (gateway && relays_has_callers(&b->relays, c, bridge->name))
         add_gateways(route, bridge, &r->mem);
-    if (self && bridge_state_of(t, self, bridge->name, &status, &r->mem) && status.relays)
+    if (self && bridge_state_read(t, self, bridge->name, &status, &r->mem) && status.relays)
         add_served(r, route, c, bridge->name, bridges_exports(b, bridge->name));
     if (called) {
         struct relayed_route *to = &r->routes[r->routes_n++];
@@ -210,24 +212,24 @@ static bool configure_bridge(struct bridges *b, struct relayed *r, struct relay_
 }
 
 static void publish_config(struct bridges *b, struct endpoint_set *ep, struct context *c,
-                           struct turn *t, struct relayed *now,
+                           struct turn *t, struct relayed *updated,
                            const struct effect_mesh_relay *config)
 {
     struct effect effect = {.kind = EFFECT_MESH_RELAY, .mesh_relay = *config};
     struct buf text = {0};
 
     effect_mesh_relay_encode(&text, config);
-    for (uint32_t i = 0; i < now->routes_n; i++) {
-        for (uint32_t k = 0; k < now->routes[i].gateways_n; k++)
-            buf_append(&text, now->routes[i].gateways[k].host.data,
-                       now->routes[i].gateways[k].host.len);
+    for (uint32_t i = 0; i < updated->routes_n; i++) {
+        for (uint32_t k = 0; k < updated->routes[i].gateways_n; k++)
+            buf_append(&text, updated->routes[i].gateways[k].host.data,
+                       updated->routes[i].gateways[k].host.len);
     }
     uint64_t hash = hash64(buf_bytes(&text));
 
     keys_wipe(text.data, text.len);
     buf_deinit(&text);
     if (hash == b->relays.sent_hash) {
-        relayed_deinit(now);
+        relayed_deinit(updated);
         return;
     }
     b->relays.sent_hash = hash;
@@ -238,40 +240,40 @@ static void publish_config(struct bridges *b, struct endpoint_set *ep, struct co
     effects_wait(t->out, before);
     relayed_touch(ep, c); /* The old services. */
     relayed_deinit(&ep->relayed);
-    ep->relayed = *now;
+    ep->relayed = *updated;
     relayed_touch(ep, c); /* The new services. */
 }
 
-void relays_settle(struct bridges *b, struct endpoint_set *ep, struct context *c, struct turn *t,
-                   const struct bridge *list, uint32_t n)
+void relays_reconcile(struct bridges *b, struct endpoint_set *ep, struct context *c, struct turn *t,
+                      const struct bridge *list, uint32_t n)
 {
-    struct relayed now = {0};
-    struct relay_way *ways = arena_array(&now.mem, n, sizeof(*ways));
+    struct relayed updated = {0};
+    struct relay_way *ways = arena_array(&updated.mem, n, sizeof(*ways));
     struct effect_mesh_relay config = {.ways = ways};
     struct mesh_authority own;
     bool gateway = false;
 
-    now.routes = arena_array(&now.mem, n, sizeof(*now.routes));
+    updated.routes = arena_array(&updated.mem, n, sizeof(*updated.routes));
     for (uint32_t i = 0; i < n; i++) {
         struct relay_way *route = &ways[config.ways_n];
 
-        if (!configure_bridge(b, &now, route, c, t, &list[i]))
+        if (!configure_bridge(b, &updated, route, c, t, &list[i]))
             continue;
         config.ways_n++;
         gateway = gateway || route->gateways_n || route->services_n;
     }
-    now.is_relay = config.ways_n > 0;
-    if (!now.is_relay && !ep->relayed.is_relay) {
-        relayed_deinit(&now);
+    updated.is_relay = config.ways_n > 0;
+    if (!updated.is_relay && !ep->relayed.is_relay) {
+        relayed_deinit(&updated);
         return;
     }
-    open_authority(&own, b, t);
+    derive_ca(&own, b, t);
     config.cluster = t->post->cluster;
     config.secret = own.seed;
     config.port = PORT_RELAY;
     if (gateway)
         config.bind = bytes_str(c->host.bind);
-    publish_config(b, ep, c, t, &now, &config);
+    publish_config(b, ep, c, t, &updated, &config);
     keys_wipe(&own, sizeof(own));
     keys_wipe(&config, sizeof(config));
 }

@@ -20,8 +20,8 @@ struct endpoint_set;
 
 struct relays { /* A zeroed struct is valid and empty. */
     struct arena mem;
-    struct bytes *calls; /* bridges that service files call through */
-    uint32_t calls_n;
+    struct bytes *called_bridges; /* bridges that service files call through */
+    uint32_t called_bridges_n;
     bool loaded;        /* `called_bridges` reflects the current specifications. */
     uint64_t sent_hash; /* Hash of the last configuration sent to the daemon. */
 };
@@ -29,15 +29,15 @@ struct relays { /* A zeroed struct is valid and empty. */
 void relays_deinit(struct relays *r);
 
 /* Whether a service of this cluster calls services through the bridge. */
-bool relays_calls(struct relays *r, const struct context *c, struct bytes bridge);
+bool relays_has_callers(struct relays *r, const struct context *c, struct bytes bridge);
 
 /* Returns the CA that identifies this cluster's gateways in the mesh, derived from the ring's secret. Allocated in
  * mem. */
-const struct mesh_authority_row *relays_authority(struct bridges *b, const struct turn *t,
-                                                  struct arena *mem);
+const struct mesh_authority_row *relays_make_ca(struct bridges *b, const struct turn *t,
+                                                struct arena *mem);
 
 /* Updates lookups and the daemon with this host's relay configuration for these bridges. */
-void relays_settle(struct bridges *b, struct endpoint_set *ep, struct context *c, struct turn *t,
-                   const struct bridge *list, uint32_t n);
+void relays_reconcile(struct bridges *b, struct endpoint_set *ep, struct context *c, struct turn *t,
+                      const struct bridge *list, uint32_t n);
 
 #endif

@@ -15,9 +15,9 @@
 
 struct remote_kv_task {
     struct requester who;
-    uint64_t number;
+    uint64_t request_id;
     char bridge[BRIDGE_NAME_MAX + 1];
-    kith_time until_us;
+    kith_time deadline_us;
 };
 
 void remote_kv_deinit(struct remote_kv *r)
@@ -62,7 +62,7 @@ static bool covers_exported_keys(const struct bridge *to, const struct bridge_re
 
 static bool may_read(const struct context *c, const struct bridge *to, struct bytes key)
 {
-    return bridge_may(&c->rolebook, to->name, ACCESS_RIGHT_READ, OBJECT_KIND_KEY, key);
+    return bridge_role_allows(&c->rolebook, to->name, ACCESS_RIGHT_READ, OBJECT_KIND_KEY, key);
 }
 
 /* Audits only existing keys, because the other side can request arbitrary names. */
@@ -84,7 +84,7 @@ static void audit_key_read(const struct context *c, const struct turn *t, const 
         bool leaves = may_leave_key(row->key, to, rules);
 
         item.rule = leaves ? bytes_str(EGRESS_AUDIT_ROLE)
-                           : may_leave_copy_rule(bytes_str(""), row->key, to, rules);
+                           : may_leave_find_copy_rule(bytes_str(""), row->key, to, rules);
         if (!leaves || !may_read(c, to, row->key))
             egress_audit_record(c, t, to, item);
         row = request->tree ? state_next(t->state, row, request->key) : NULL;
@@ -131,7 +131,7 @@ void remote_kv_on_request(const struct context *c, struct turn *t, const struct 
 
 /* ---- requests of clients ---- */
 
-static void send_read(struct bridges *b, struct turn *t, const struct bridge_link *k,
+static void send_read(struct bridges *b, struct turn *t, const struct bridge_link *link,
                       const struct read_abroad *request, const struct requester *who)
 {
     struct remote_kv *r = &b->remote_kv;
@@ -146,13 +146,14 @@ static void send_read(struct bridges *b, struct turn *t, const struct bridge_lin
         r->tasks = mem_alloc(REMOTE_KV_MAX * sizeof(*r->tasks));
     struct remote_kv_task *task = &r->tasks[r->count++];
 
-    *task = (struct remote_kv_task){
-        .who = *who, .number = ++r->last, .until_us = t->now_us + REMOTE_KV_TIMEOUT};
-    memcpy(task->bridge, k->name, sizeof(task->bridge));
-    bridge_read_encode(
-        &out,
-        &(struct bridge_read){.number = task->number, .key = request->key, .tree = request->tree});
-    bridge_link_send(t, k, WIRE_BRIDGE_READ, &out);
+    *task = (struct remote_kv_task){.who = *who,
+                                    .request_id = ++r->last_request_id,
+                                    .deadline_us = t->now_us + REMOTE_KV_TIMEOUT};
+    memcpy(task->bridge, link->name, sizeof(task->bridge));
+    bridge_read_encode(&out, &(struct bridge_read){.number = task->request_id,
+                                                   .key = request->key,
+                                                   .tree = request->tree});
+    bridge_link_send(t, link, WIRE_BRIDGE_READ, &out);
     buf_deinit(&out);
     b->dirty = true;
 }
@@ -169,7 +170,7 @@ void remote_kv_start_read(struct bridges *b, struct key_store *store, struct con
     if (read_abroad_decode(&request, in->payload, &mem, &err)) {
         requester_fail(t, &who, FAIL_CODE_BAD_REQUEST, err.why);
     } else if (remote_request_route(b, store, c, t, in, &who, request.name, &bridge, &mem)) {
-        const struct bridge_link *up = remote_request_link(b, bridge.name);
+        const struct bridge_link *up = remote_request_find_link(b, bridge.name);
 
         if (up)
             send_read(b, t, up, &request, &who);
@@ -209,7 +210,7 @@ void remote_kv_on_response(struct bridges *b, struct turn *t, const struct bridg
     uint32_t i = 0;
 
     if (!bridge_read_told_decode(&response, payload, &mem, &err)) {
-        while (i < r->count && !(r->tasks[i].number == response.number &&
+        while (i < r->count && !(r->tasks[i].request_id == response.number &&
                                  bytes_equal_str(bytes_str(from->name), r->tasks[i].bridge)))
             i++;
         if (i < r->count) {
@@ -220,14 +221,14 @@ void remote_kv_on_response(struct bridges *b, struct turn *t, const struct bridg
     arena_deinit(&mem);
 }
 
-kith_time remote_kv_settle(struct bridges *b, struct turn *t)
+kith_time remote_kv_reconcile(struct bridges *b, struct turn *t)
 {
     struct remote_kv *r = &b->remote_kv;
     kith_time at_us = KITH_NEVER;
 
     for (uint32_t i = r->count; i-- > 0;) {
-        if (t->now_us < r->tasks[i].until_us) {
-            at_us = kith_time_min(at_us, r->tasks[i].until_us);
+        if (t->now_us < r->tasks[i].deadline_us) {
+            at_us = kith_time_min(at_us, r->tasks[i].deadline_us);
             continue;
         }
         requester_fail(t, &r->tasks[i].who, FAIL_CODE_NOT_READY, NO_RESPONSE);

@@ -15,7 +15,7 @@ struct remote_kv_task;
 struct remote_kv { /* A zeroed struct is valid and empty. */
     struct remote_kv_task *tasks;
     uint32_t count;
-    uint64_t last;
+    uint64_t last_request_id;
 };
 
 void remote_kv_deinit(struct remote_kv *r);
@@ -29,6 +29,6 @@ void remote_kv_on_request(const struct context *c, struct turn *t, const struct 
 void remote_kv_on_response(struct bridges *b, struct turn *t, const struct bridge_link *from,
                            struct bytes payload);
 /* Fails the reads that timed out. Returns the next deadline. */
-kith_time remote_kv_settle(struct bridges *b, struct turn *t);
+kith_time remote_kv_reconcile(struct bridges *b, struct turn *t);
 
 #endif

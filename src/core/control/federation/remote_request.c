@@ -29,9 +29,9 @@ void requester_fail(struct turn *t, const struct requester *who, enum fail_code 
     buf_deinit(&out);
 }
 
-const struct bridge_link *remote_request_link(const struct bridges *b, struct bytes bridge)
+const struct bridge_link *remote_request_find_link(const struct bridges *b, struct bytes bridge)
 {
-    return b->links ? bridge_links_up(b->links, bridge) : NULL;
+    return b->links ? bridge_links_find_up(b->links, bridge) : NULL;
 }
 
 bool remote_request_route(struct bridges *b, struct key_store *store, struct context *c,
@@ -44,8 +44,8 @@ bool remote_request_route(struct bridges *b, struct key_store *store, struct con
         requester_fail(t, who, FAIL_CODE_NOT_FOUND, "there is no such bridge: see `kith bridges`");
         return false;
     }
-    if (remote_request_link(b, name) || who->forwarded ||
-        !bridge_state_carrier(t, c->catalog.members, name, &c->self, &carrier))
+    if (remote_request_find_link(b, name) || who->forwarded ||
+        !bridge_state_find_connected(t, c->catalog.members, name, &c->self, &carrier))
         return true;
     forwarding_send(store, c, t, in, &carrier, (enum wire_kind)in->envelope->kind, in->payload);
     return false;

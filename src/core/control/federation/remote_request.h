@@ -24,7 +24,7 @@ void requester_fail(struct turn *t, const struct requester *who, enum fail_code 
                     const char *text);
 
 /* Returns this host's established link for the bridge, or NULL. */
-const struct bridge_link *remote_request_link(const struct bridges *b, struct bytes bridge);
+const struct bridge_link *remote_request_find_link(const struct bridges *b, struct bytes bridge);
 /* Looks up the bridge `name` for the request `in`, in mem. Returns false if the request was refused, or was
  * forwarded to a member that is connected to the other side. */
 bool remote_request_route(struct bridges *b, struct key_store *store, struct context *c,

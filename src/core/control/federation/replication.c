@@ -37,15 +37,15 @@ static void encode_end(struct buf *out, const struct bridge_parcel *to)
 }
 
 static void forward_to_member(const struct context *c, struct turn *t, const struct ulid *to,
-                              const struct transit_batch *x, bool inward)
+                              const struct transit_batch *batch, bool inward)
 {
     const struct member *m = members_get(c->catalog.members, to);
     struct bytes uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};
     struct buf out = {0};
 
-    pass_parcel_encode(&out, &(struct pass_parcel){.bridge = x->bridge.name,
-                                                   .cluster = x->bridge.row.cluster,
-                                                   .parcel = x->encoded,
+    pass_parcel_encode(&out, &(struct pass_parcel){.bridge = batch->bridge.name,
+                                                   .cluster = batch->bridge.row.cluster,
+                                                   .parcel = batch->encoded,
                                                    .inward = inward});
     if (uri.len)
         post_send(t->post, t->out, uri, WIRE_PASS_PARCEL, buf_bytes(&out), /* correlation= */ 0);
@@ -82,82 +82,83 @@ static void deliver_to_service(struct turn *t, uint64_t route, const struct brid
 
 /* Delivers or forwards a received batch to the service. If the service does not run, the batch goes to the member
  * that would deploy it. */
-static void route_inbound(struct replication *p, const struct context *c, struct turn *t,
-                          const struct transit_batch *x, bool passed)
+static void route_inbound(struct replication *repl, const struct context *c, struct turn *t,
+                          const struct transit_batch *batch, bool forwarded)
 {
     struct ulid host;
 
-    if (!passed && (find_host(c, BUS_BRIDGE, &host) || find_host(c, BUS_SERVICE, &host)) &&
+    if (!forwarded && (find_host(c, BUS_BRIDGE, &host) || find_host(c, BUS_SERVICE, &host)) &&
         !ulid_equal(&host, &c->self)) {
-        forward_to_member(c, t, &host, x, /* inward= */ true);
+        forward_to_member(c, t, &host, batch, /* inward= */ true);
         return;
     }
-    if (t->now_us < p->until_us)
-        deliver_to_service(t, p->route, &x->bridge, x->encoded);
-    else if (x->decoded.home && !x->decoded.ended)
-        p->offered_until_us = t->now_us + REPLICATION_LEASE;
+    if (t->now_us < repl->route_expiry_us)
+        deliver_to_service(t, repl->route, &batch->bridge, batch->encoded);
+    else if (batch->decoded.home && !batch->decoded.ended)
+        repl->offered_until_us = t->now_us + REPLICATION_LEASE;
 }
 
 void replication_on_batch(struct bridges *b, const struct context *c, struct turn *t,
                           const struct bridge_link *from, struct bytes payload)
 {
-    struct transit_batch x = {0};
+    struct transit_batch batch = {0};
     struct buf end = {0};
 
-    if (decode_batch(&x, t, bytes_str(from->name), &from->cluster, payload)) {
+    if (decode_batch(&batch, t, bytes_str(from->name), &from->cluster, payload)) {
         enum replication_verdict verdict = replication_plan_evaluate(
-            c, t, &x.bridge, x.decoded.lane, x.decoded.name, !x.decoded.home);
+            c, t, &batch.bridge, batch.decoded.lane, batch.decoded.name, !batch.decoded.home);
 
         if (verdict == REPLICATION_CROSSES) {
-            route_inbound(&b->replication, c, t, &x, /* passed= */ false);
-        } else if (verdict == REPLICATION_ENDED && !x.decoded.home) {
-            encode_end(&end, &x.decoded);
+            route_inbound(&b->replication, c, t, &batch, /* forwarded= */ false);
+        } else if (verdict == REPLICATION_ENDED && !batch.decoded.home) {
+            encode_end(&end, &batch.decoded);
             bridge_link_send(t, from, WIRE_BRIDGE_PARCEL, &end);
         }
     }
     buf_deinit(&end);
-    arena_deinit(&x.mem);
+    arena_deinit(&batch.mem);
 }
 
 /* ---- to the other cluster ---- */
 
 static void audit_batch(const struct context *c, const struct turn *t,
-                        const struct transit_batch *x)
+                        const struct transit_batch *batch)
 {
     bool of_realm =
-        x->decoded.lane == PARCEL_LANE_STANDBY || x->decoded.lane == PARCEL_LANE_HANDOVER;
+        batch->decoded.lane == PARCEL_LANE_STANDBY || batch->decoded.lane == PARCEL_LANE_HANDOVER;
 
-    if (x->decoded.letters_n)
-        egress_audit_record(c, t, &x->bridge,
-                            (struct outflow_item){
-                                .kind = x->decoded.lane == PARCEL_LANE_STREAM ? "stream" : "queue",
-                                .name = x->decoded.name,
-                                .rule = bytes_str(of_realm          ? "realm"
-                                                  : x->decoded.home ? "export"
-                                                                    : "sent there"),
-                                .count = x->decoded.letters_n,
-                                .bytes = x->encoded.len});
+    if (batch->decoded.letters_n)
+        egress_audit_record(
+            c, t, &batch->bridge,
+            (struct outflow_item){.kind = batch->decoded.lane == PARCEL_LANE_STREAM ? "stream"
+                                                                                    : "queue",
+                                  .name = batch->decoded.name,
+                                  .rule = bytes_str(of_realm              ? "realm"
+                                                    : batch->decoded.home ? "export"
+                                                                          : "sent there"),
+                                  .count = batch->decoded.letters_n,
+                                  .bytes = batch->encoded.len});
 }
 
 static enum replication_verdict route_outbound(const struct bridges *b, const struct context *c,
-                                               struct turn *t, const struct transit_batch *x,
-                                               bool passed)
+                                               struct turn *t, const struct transit_batch *batch,
+                                               bool forwarded)
 {
-    enum replication_verdict verdict = replication_plan_evaluate(c, t, &x->bridge, x->decoded.lane,
-                                                                 x->decoded.name, x->decoded.home);
-    const struct bridge_link *up = remote_request_link(b, x->bridge.name);
+    enum replication_verdict verdict = replication_plan_evaluate(
+        c, t, &batch->bridge, batch->decoded.lane, batch->decoded.name, batch->decoded.home);
+    const struct bridge_link *up = remote_request_find_link(b, batch->bridge.name);
     struct buf out = {0};
     struct ulid carrier;
 
     if (verdict != REPLICATION_CROSSES)
         return verdict;
     if (up) {
-        buf_append(&out, x->encoded.data, x->encoded.len);
+        buf_append(&out, batch->encoded.data, batch->encoded.len);
         bridge_link_send(t, up, WIRE_BRIDGE_PARCEL, &out);
-        audit_batch(c, t, x);
-    } else if (!passed &&
-               bridge_state_carrier(t, c->catalog.members, x->bridge.name, &c->self, &carrier)) {
-        forward_to_member(c, t, &carrier, x, /* inward= */ false);
+        audit_batch(c, t, batch);
+    } else if (!forwarded && bridge_state_find_connected(t, c->catalog.members, batch->bridge.name,
+                                                         &c->self, &carrier)) {
+        forward_to_member(c, t, &carrier, batch, /* inward= */ false);
     }
     buf_deinit(&out);
     return verdict;
@@ -166,42 +167,43 @@ static enum replication_verdict route_outbound(const struct bridges *b, const st
 void replication_send_batch(struct bridges *b, const struct context *c, struct turn *t,
                             const struct incoming *in)
 {
-    struct transit_batch x = {0};
+    struct transit_batch batch = {0};
     struct carry_parcel request;
     struct wire_error err;
     struct buf end = {0};
 
-    if (carry_parcel_decode(&request, in->payload, &x.mem, &err)) {
-        reply_bad(t, in, &err);
-    } else if (decode_batch(&x, t, request.bridge, &request.cluster, request.parcel) &&
-               route_outbound(b, c, t, &x, /* passed= */ false) == REPLICATION_ENDED &&
-               !x.decoded.home) {
-        encode_end(&end, &x.decoded);
-        deliver_to_service(t, in->route, &x.bridge, buf_bytes(&end));
+    if (carry_parcel_decode(&request, in->payload, &batch.mem, &err)) {
+        reply_malformed(t, in, &err);
+    } else if (decode_batch(&batch, t, request.bridge, &request.cluster, request.parcel) &&
+               route_outbound(b, c, t, &batch, /* forwarded= */ false) == REPLICATION_ENDED &&
+               !batch.decoded.home) {
+        encode_end(&end, &batch.decoded);
+        deliver_to_service(t, in->route, &batch.bridge, buf_bytes(&end));
     }
     buf_deinit(&end);
-    arena_deinit(&x.mem);
+    arena_deinit(&batch.mem);
 }
 
 void replication_on_relayed(struct bridges *b, const struct context *c, struct turn *t,
                             struct bytes payload)
 {
-    struct transit_batch x = {0};
+    struct transit_batch batch = {0};
     struct pass_parcel msg;
     struct wire_error err;
 
-    if (!pass_parcel_decode(&msg, payload, &x.mem, &err) &&
-        decode_batch(&x, t, msg.bridge, &msg.cluster, msg.parcel)) {
+    if (!pass_parcel_decode(&msg, payload, &batch.mem, &err) &&
+        decode_batch(&batch, t, msg.bridge, &msg.cluster, msg.parcel)) {
         if (!msg.inward)
-            (void)route_outbound(b, c, t, &x, /* passed= */ true);
-        else if (replication_plan_evaluate(c, t, &x.bridge, x.decoded.lane, x.decoded.name,
-                                           !x.decoded.home) == REPLICATION_CROSSES)
-            route_inbound(&b->replication, c, t, &x, /* passed= */ true);
+            (void)route_outbound(b, c, t, &batch, /* forwarded= */ true);
+        else if (replication_plan_evaluate(c, t, &batch.bridge, batch.decoded.lane,
+                                           batch.decoded.name,
+                                           !batch.decoded.home) == REPLICATION_CROSSES)
+            route_inbound(&b->replication, c, t, &batch, /* forwarded= */ true);
     }
-    arena_deinit(&x.mem);
+    arena_deinit(&batch.mem);
 }
 
-bool replication_needs_service(const struct replication *p, const struct context *c,
+bool replication_needs_service(const struct replication *repl, const struct context *c,
                                const struct turn *t)
 {
     const struct service *s = catalog_find(&c->catalog, bytes_str(BUS_BRIDGE));
@@ -209,5 +211,5 @@ bool replication_needs_service(const struct replication *p, const struct context
 
     return (!s || s->row.desired == DESIRED_REMOVED) && find_host(c, BUS_SERVICE, &host) &&
            ulid_equal(&host, &c->self) &&
-           (t->now_us < p->offered_until_us || replication_plan_wanted(t));
+           (t->now_us < repl->offered_until_us || replication_plan_has_work(t));
 }

@@ -23,9 +23,9 @@
 struct bridges;
 struct context;
 
-struct replication {    /* A zeroed struct is valid. */
-    uint64_t route;     /* to the service, if it runs on this host */
-    kith_time until_us; /* Expiry of `route`. */
+struct replication {           /* A zeroed struct is valid. */
+    uint64_t route;            /* to the service, if it runs on this host */
+    kith_time route_expiry_us; /* Expiry of `route`. */
     /* Set when another cluster offers data and no service receives it. */
     kith_time offered_until_us;
 };
@@ -41,7 +41,7 @@ void replication_on_batch(struct bridges *b, const struct context *c, struct tur
                           const struct bridge_link *from, struct bytes payload);
 
 /* Whether this member should apply the service BUS_BRIDGE, because it is missing and there is data to replicate. */
-bool replication_needs_service(const struct replication *p, const struct context *c,
+bool replication_needs_service(const struct replication *repl, const struct context *c,
                                const struct turn *t);
 
 #endif

@@ -31,7 +31,7 @@ static enum replication_verdict evaluate_rules(const struct turn *t, const struc
     struct residency_row rules;
 
     residency_read(t, &rules, mem);
-    bool withheld = may_leave_messages_rule(name, bridge, &rules).len > 0;
+    bool withheld = may_leave_find_bus_rule(name, bridge, &rules).len > 0;
 
     if (lane == PARCEL_LANE_STANDBY || lane == PARCEL_LANE_HANDOVER) {
         if (!is_of_realm(t, bridge, name, home, mem))
@@ -42,7 +42,7 @@ static enum replication_verdict evaluate_rules(const struct turn *t, const struc
         const char *local_name =
             arena_printf(mem, BYTES_FMT "@" BYTES_FMT, BYTES_ARG(name), BYTES_ARG(bridge->name));
 
-        withheld = withheld || may_leave_messages_rule(bytes_str(local_name), bridge, &rules).len;
+        withheld = withheld || may_leave_find_bus_rule(bytes_str(local_name), bridge, &rules).len;
     } else {
         withheld = false; /* Receiving a copy of a remote stream exports nothing. */
     }
@@ -57,9 +57,9 @@ static bool role_allows(const struct context *c, const struct bridge *bridge, en
 
     if (lane != PARCEL_LANE_STREAM && lane != PARCEL_LANE_QUEUE)
         return true;
-    return (home ? bridge_may : bridge_may_own)(&c->rolebook, bridge->name,
-                                                leaves ? ACCESS_RIGHT_READ : ACCESS_RIGHT_WRITE,
-                                                OBJECT_KIND_STREAM, name);
+    return (home ? bridge_role_allows : bridge_role_allows_remote)(
+        &c->rolebook, bridge->name, leaves ? ACCESS_RIGHT_READ : ACCESS_RIGHT_WRITE,
+        OBJECT_KIND_STREAM, name);
 }
 
 enum replication_verdict replication_plan_evaluate(const struct context *c, const struct turn *t,
@@ -77,7 +77,7 @@ enum replication_verdict replication_plan_evaluate(const struct context *c, cons
     return ret;
 }
 
-bool replication_plan_wanted(const struct turn *t)
+bool replication_plan_has_work(const struct turn *t)
 {
     struct arena mem = {0};
     struct row bridges = {0}, realms = {0};
@@ -101,39 +101,39 @@ struct plan_builder {
     struct arena mem;
 };
 
-static void add_lane(struct plan_builder *m, struct planned_lane lane)
+static void add_lane(struct plan_builder *pb, struct planned_lane lane)
 {
-    if (m->plan.lanes_n == PARCEL_PLAN_LANES_MAX_ITEMS)
-        m->plan.more = true;
+    if (pb->plan.lanes_n == PARCEL_PLAN_LANES_MAX_ITEMS)
+        pb->plan.more = true;
     else
-        m->lanes[m->plan.lanes_n++] = lane;
+        pb->lanes[pb->plan.lanes_n++] = lane;
 }
 
 /* Includes realms whose bridge was removed, because their copies can still be taken over. */
-static void add_realms(struct plan_builder *m, const struct turn *t)
+static void add_realms(struct plan_builder *pb, const struct turn *t)
 {
-    struct bytes *names = arena_array(&m->mem, REALMS_MAX, sizeof(*names));
+    struct bytes *names = arena_array(&pb->mem, REALMS_MAX, sizeof(*names));
     struct row row = {0};
     struct realm realm;
 
-    m->plan.realms = names;
-    while (m->plan.realms_n < REALMS_MAX && realm_rows_next(t->state, &row, &realm, &m->mem)) {
+    pb->plan.realms = names;
+    while (pb->plan.realms_n < REALMS_MAX && realm_rows_next(t->state, &row, &realm, &pb->mem)) {
         struct planned_lane lane = {
             .bridge = realm.row.bridge, .home = realm.row.active, .realm = realm.name};
 
-        names[m->plan.realms_n++] = realm.name;
+        names[pb->plan.realms_n++] = realm.name;
         for (uint32_t i = 0; i < realm.row.queues_n; i++) {
             lane.name = realm.row.queues[i];
             lane.lane = PARCEL_LANE_STANDBY;
-            add_lane(m, lane);
+            add_lane(pb, lane);
             lane.lane = PARCEL_LANE_HANDOVER;
-            add_lane(m, lane);
+            add_lane(pb, lane);
         }
     }
 }
 
 /* Tries each name as a stream and as a queue; the service knows which it is. */
-static void add_exports(struct plan_builder *m, const struct context *c, const struct bridge *to,
+static void add_exports(struct plan_builder *pb, const struct context *c, const struct bridge *to,
                         const struct residency_row *rules, const struct plan_parcels *request)
 {
     for (uint32_t i = 0; i < request->names_n; i++) {
@@ -142,54 +142,55 @@ static void add_exports(struct plan_builder *m, const struct context *c, const s
         lane.lane = PARCEL_LANE_STREAM;
         if (may_leave_messages(lane.name, /* queue= */ false, to, rules) &&
             role_allows(c, to, lane.lane, lane.name, lane.home))
-            add_lane(m, lane);
+            add_lane(pb, lane);
         lane.lane = PARCEL_LANE_QUEUE;
         if (may_leave_messages(lane.name, /* queue= */ true, to, rules) &&
             role_allows(c, to, lane.lane, lane.name, lane.home))
-            add_lane(m, lane);
+            add_lane(pb, lane);
     }
 }
 
-static void add_bridges(struct plan_builder *m, const struct context *c, const struct turn *t,
+static void add_bridges(struct plan_builder *pb, const struct context *c, const struct turn *t,
                         const struct plan_parcels *request)
 {
-    struct planned_bridge *list = arena_array(&m->mem, BRIDGES_MAX, sizeof(*list));
+    struct planned_bridge *list = arena_array(&pb->mem, BRIDGES_MAX, sizeof(*list));
     struct residency_row rules;
     struct row row = {0};
     struct bridge bridge;
 
-    residency_read(t, &rules, &m->mem);
-    m->plan.bridges = list;
-    while (m->plan.bridges_n < BRIDGES_MAX && bridge_rows_next(t, &row, &bridge, &m->mem)) {
+    residency_read(t, &rules, &pb->mem);
+    pb->plan.bridges = list;
+    while (pb->plan.bridges_n < BRIDGES_MAX && bridge_rows_next(t, &row, &bridge, &pb->mem)) {
         if (bridge.row.ended_ms || ulid_is_zero(&bridge.row.cluster))
             continue;
-        list[m->plan.bridges_n++] =
+        list[pb->plan.bridges_n++] =
             (struct planned_bridge){.name = bridge.name,
                                     .cluster = bridge.row.cluster,
-                                    .up = bridge_state_any(t, c->catalog.members, bridge.name)};
-        add_exports(m, c, &bridge, &rules, request);
+                                    .up = bridge_state_is_up(t, c->catalog.members, bridge.name)};
+        add_exports(pb, c, &bridge, &rules, request);
     }
 }
 
-void replication_plan_answer(struct replication *p, const struct context *c, struct turn *t,
+void replication_plan_answer(struct replication *repl, const struct context *c, struct turn *t,
                              const struct incoming *in)
 {
-    struct plan_builder m = {.plan = {.wanted = replication_plan_wanted(t)}};
+    struct plan_builder pb = {.plan = {.wanted = replication_plan_has_work(t)}};
     struct plan_parcels request;
     struct wire_error err;
     struct buf out = {0};
 
-    if (plan_parcels_decode(&request, in->payload, &m.mem, &err)) {
-        reply_bad(t, in, &err);
+    if (plan_parcels_decode(&request, in->payload, &pb.mem, &err)) {
+        reply_malformed(t, in, &err);
     } else {
-        m.plan.lanes = m.lanes = arena_array(&m.mem, PARCEL_PLAN_LANES_MAX_ITEMS, sizeof(*m.lanes));
-        add_realms(&m, t);
-        add_bridges(&m, c, t, &request);
-        parcel_plan_encode(&out, &m.plan);
+        pb.plan.lanes = pb.lanes =
+            arena_array(&pb.mem, PARCEL_PLAN_LANES_MAX_ITEMS, sizeof(*pb.lanes));
+        add_realms(&pb, t);
+        add_bridges(&pb, c, t, &request);
+        parcel_plan_encode(&out, &pb.plan);
         reply_send(t, in, WIRE_PARCEL_PLAN, &out);
-        p->route = in->route;
-        p->until_us = t->now_us + REPLICATION_LEASE;
+        repl->route = in->route;
+        repl->route_expiry_us = t->now_us + REPLICATION_LEASE;
     }
     buf_deinit(&out);
-    arena_deinit(&m.mem);
+    arena_deinit(&pb.mem);
 }

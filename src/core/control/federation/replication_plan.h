@@ -21,10 +21,10 @@ enum replication_verdict replication_plan_evaluate(const struct context *c, cons
                                                    bool home);
 
 /* Whether any stream or queue is exported, or belongs to a realm. */
-bool replication_plan_wanted(const struct turn *t);
+bool replication_plan_has_work(const struct turn *t);
 
 /* Handles plan_parcels: responds to the replication service with the list of what to replicate. */
-void replication_plan_answer(struct replication *p, const struct context *c, struct turn *t,
+void replication_plan_answer(struct replication *repl, const struct context *c, struct turn *t,
                              const struct incoming *in);
 
 #endif

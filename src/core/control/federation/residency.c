@@ -13,8 +13,8 @@ void residency_read(const struct turn *t, struct residency_row *ret, struct aren
         *ret = (struct residency_row){0};
 }
 
-struct bytes residency_place(const struct signed_part *place, const struct ulid *cluster,
-                             const struct key32 *issuer, struct arena *mem)
+struct bytes residency_verify_location(const struct signed_part *place, const struct ulid *cluster,
+                                       const struct key32 *issuer, struct arena *mem)
 {
     struct place_body body;
     struct wire_error err;
@@ -35,7 +35,8 @@ void residency_answer(struct turn *t, const struct incoming *in)
     struct residency response = {.rules = row.rules, .rules_n = row.rules_n};
 
     if (t->ring)
-        response.place = residency_place(row.place, &t->post->cluster, &t->ring->issuer, &mem);
+        response.place =
+            residency_verify_location(row.place, &t->post->cluster, &t->ring->issuer, &mem);
     residency_encode(&out, &response);
     reply_send(t, in, WIRE_RESIDENCY, &out);
     buf_deinit(&out);
@@ -52,10 +53,11 @@ void residency_put(struct context *c, struct turn *t, const struct incoming *in)
 
     residency_read(t, &row, &mem);
     if (put_residency_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     } else if (request.place &&
                (!t->ring ||
-                !residency_place(request.place, &t->post->cluster, &t->ring->issuer, &mem).len)) {
+                !residency_verify_location(request.place, &t->post->cluster, &t->ring->issuer, &mem)
+                     .len)) {
         turn_fail(
             t, in, FAIL_CODE_REJECTED,
             "this location was not signed with this cluster's keys (cluster.keys in the operator's directory)");
@@ -78,7 +80,7 @@ void residency_put(struct context *c, struct turn *t, const struct incoming *in)
                         /* major= */ 0))
             turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
         else
-            turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+            turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored_token(t->state));
     }
     buf_deinit(&value);
     buf_deinit(&out);

@@ -16,8 +16,8 @@ struct context;
 void residency_read(const struct turn *t, struct residency_row *ret, struct arena *mem);
 
 /* Returns the location that the cluster's issuer signed; empty if the statement is missing or invalid. */
-struct bytes residency_place(const struct signed_part *place, const struct ulid *cluster,
-                             const struct key32 *issuer, struct arena *mem);
+struct bytes residency_verify_location(const struct signed_part *place, const struct ulid *cluster,
+                                       const struct key32 *issuer, struct arena *mem);
 
 /* Handle get_residency and put_residency requests. */
 void residency_answer(struct turn *t, const struct incoming *in);

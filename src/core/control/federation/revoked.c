@@ -2,7 +2,7 @@
 
 #include "core/wire/gen/trust.h"
 
-uint32_t revoked_own(const struct turn *t, struct ulid *ret)
+uint32_t revoked_list_own(const struct turn *t, struct ulid *ret)
 {
     struct admission_row admission;
     struct arena mem = {0};

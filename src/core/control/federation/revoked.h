@@ -10,7 +10,7 @@
 #define REVOKED_MAX 256u
 
 /* Lists this cluster's revoked nodes in `ret`, which must hold REVOKED_MAX ids. Returns their number. */
-uint32_t revoked_own(const struct turn *t, struct ulid *ret);
+uint32_t revoked_list_own(const struct turn *t, struct ulid *ret);
 
 bool revoked_has(const struct bridge *b, const struct ulid *node);
 /* Adds the nodes that the other side reports as revoked to the bridge's row. */

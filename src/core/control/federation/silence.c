@@ -28,7 +28,7 @@ static void probe_endpoint(struct silence *s, struct turn *t, const struct remot
         return;
     struct effect effect = {.kind = EFFECT_CHECK};
 
-    effect.check = (struct effect_check){.number = s->first + s->count,
+    effect.check = (struct effect_check){.number = s->first_check + s->count,
                                          .kind = CHECK_KIND_TCP,
                                          .addr = e->addr,
                                          .port = e->port,
@@ -92,8 +92,8 @@ static bool apply_probe_result(struct silence *s, struct turn *t, struct remote_
     return e->health != was;
 }
 
-kith_time silence_settle(struct silence *s, struct context *c, struct turn *t, struct bytes bridge,
-                         kith_time since_us)
+kith_time silence_reconcile(struct silence *s, struct context *c, struct turn *t,
+                            struct bytes bridge, kith_time since_us)
 {
     if (t->now_us < since_us + SILENCE_TIMEOUT)
         return since_us + SILENCE_TIMEOUT;
@@ -101,29 +101,30 @@ kith_time silence_settle(struct silence *s, struct context *c, struct turn *t, s
         imports_drop(c, t, bridge);
         return KITH_NEVER;
     }
-    if (s->round_us && (s->results_n == s->count || t->now_us >= s->round_us + SILENCE_WAIT)) {
+    if (s->round_start_us &&
+        (s->results_n == s->count || t->now_us >= s->round_start_us + SILENCE_WAIT)) {
         visit_endpoints(s, c, t, bridge, apply_probe_result);
         silence_deinit(s);
-        s->next_us = s->round_us + SILENCE_INTERVAL;
-        s->round_us = 0;
+        s->next_round_us = s->round_start_us + SILENCE_INTERVAL;
+        s->round_start_us = 0;
     }
-    if (s->round_us)
-        return s->round_us + SILENCE_WAIT;
-    if (t->now_us < s->next_us)
-        return s->next_us;
-    s->first = CHECK_NUMBER_BASE + rng_below(t->rng, CHECK_NUMBER_BASE >> 1);
+    if (s->round_start_us)
+        return s->round_start_us + SILENCE_WAIT;
+    if (t->now_us < s->next_round_us)
+        return s->next_round_us;
+    s->first_check = CHECK_NUMBER_BASE + rng_below(t->rng, CHECK_NUMBER_BASE >> 1);
     s->results_n = 0;
-    s->round_us = t->now_us;
+    s->round_start_us = t->now_us;
     s->probes = mem_alloc(SILENCE_PROBES_MAX * sizeof(*s->probes));
     visit_endpoints(s, c, t, bridge, start_probe);
-    return s->round_us + SILENCE_WAIT;
+    return s->round_start_us + SILENCE_WAIT;
 }
 
 bool silence_on_check_result(struct silence *s, const struct event_checked *e)
 {
-    if (!s->round_us || e->number < s->first || e->number >= s->first + s->count)
+    if (!s->round_start_us || e->number < s->first_check || e->number >= s->first_check + s->count)
         return false;
-    s->probes[e->number - s->first].ok = e->ok;
+    s->probes[e->number - s->first_check].ok = e->ok;
     s->results_n++;
     return true;
 }

@@ -19,15 +19,15 @@ struct context;
 struct silence { /* A zeroed struct is valid and empty. */
     struct silence_probe *probes;
     uint32_t count, results_n;
-    uint64_t first;     /* Check number of the round's first probe. */
-    kith_time round_us; /* Start of the current round; 0 if none is running. */
-    kith_time next_us;
+    uint64_t first_check;     /* Check number of the round's first probe. */
+    kith_time round_start_us; /* Start of the current round; 0 if none is running. */
+    kith_time next_round_us;
 };
 
 void silence_deinit(struct silence *s);
 /* Call while the bridge is down, which it has been since since_us. Returns the time of the next call. */
-kith_time silence_settle(struct silence *s, struct context *c, struct turn *t, struct bytes bridge,
-                         kith_time since_us);
+kith_time silence_reconcile(struct silence *s, struct context *c, struct turn *t,
+                            struct bytes bridge, kith_time since_us);
 /* Handles a check result. Returns false if it is not part of the current round. */
 bool silence_on_check_result(struct silence *s, const struct event_checked *e);
 

@@ -14,7 +14,7 @@ struct flag_counts {
     uint32_t step, arms_n;
     struct flag_tally arms[FLAG_ARMS];
     bool unwritten;
-    kith_time write_us, decay_us;
+    kith_time next_write_us, next_decay_us;
 };
 
 static void remove_counts(struct flag_counts **at)
@@ -96,17 +96,18 @@ static void write_row(struct flag_counts *counts, struct context *c, struct turn
     struct flag_arm arms[FLAG_ARMS];
     struct flag_tally_row row = {
         .round = counts->round, .step = counts->step, .arms = arms, .arms_n = counts->arms_n};
-    kith_time interval_us = (kith_time)members_alive(c->catalog.members) * FLAG_REPORTS_PER_HOST;
+    kith_time interval_us =
+        (kith_time)members_alive_count(c->catalog.members) * FLAG_REPORTS_PER_HOST;
     struct arena mem = {0};
     struct buf value = {0};
 
     for (uint32_t i = 0; i < counts->arms_n; i++)
-        arms[i] = flag_tally_arm(&counts->arms[i]);
+        arms[i] = flag_tally_to_arm(&counts->arms[i]);
     flag_tally_row_encode(&value, &row);
     counts->unwritten =
         state_put(t->state, TABLE_ID_FLAG_TALLY, key_of(&c->self, bytes_str(counts->name), &mem),
                   buf_bytes(&value), /* major= */ 0, /* expires_ms= */ 0) != 0;
-    counts->write_us = t->now_us + (interval_us > FLAG_REPORTS_INTERVAL ? interval_us : 0);
+    counts->next_write_us = t->now_us + (interval_us > FLAG_REPORTS_INTERVAL ? interval_us : 0);
     buf_deinit(&value);
     arena_deinit(&mem);
 }
@@ -122,14 +123,14 @@ static struct flag_counts *create_counts(const struct context *c, const struct t
     memcpy(counts->name, flag->row.spec.name.data, flag->row.spec.name.len);
     counts->round = flag->row.round;
     counts->step = flag->progress.step;
-    counts->arms_n = flag_arms(&flag->row.spec);
-    counts->decay_us = t->now_us + FLAG_REPORTS_HALF_LIFE;
+    counts->arms_n = flag_arm_count(&flag->row.spec);
+    counts->next_decay_us = t->now_us + FLAG_REPORTS_HALF_LIFE;
     add_row(t, &c->self, flag, counts->arms);
     return counts;
 }
 
-uint32_t flag_reports_count(struct flag_reports *r, const struct context *c, const struct turn *t,
-                            const struct flag_state *flag, const struct report_flag *request)
+uint32_t flag_reports_record(struct flag_reports *r, const struct context *c, const struct turn *t,
+                             const struct flag_state *flag, const struct report_flag *request)
 {
     if (flag->progress.phase != FLAG_PHASE_RUNNING)
         return 0;
@@ -161,7 +162,7 @@ uint32_t flag_reports_count(struct flag_reports *r, const struct context *c, con
 /* Halves all arms or none, so that they cover the same period. */
 static void decay_counts(struct flag_counts *counts, kith_time now_us)
 {
-    counts->decay_us = now_us + FLAG_REPORTS_HALF_LIFE;
+    counts->next_decay_us = now_us + FLAG_REPORTS_HALF_LIFE;
     for (uint32_t i = 0; i < counts->arms_n; i++) {
         if (counts->arms[i].requests < FLAG_REPORTS_BUSY)
             return;
@@ -173,16 +174,16 @@ static void decay_counts(struct flag_counts *counts, kith_time now_us)
 void flag_reports_flush(struct flag_reports *r, struct context *c, struct turn *t)
 {
     for (struct flag_counts *counts = r->first; counts; counts = counts->next) {
-        if (!counts->unwritten || t->now_us < counts->write_us)
+        if (!counts->unwritten || t->now_us < counts->next_write_us)
             continue;
-        if (t->now_us >= counts->decay_us)
+        if (t->now_us >= counts->next_decay_us)
             decay_counts(counts, t->now_us);
         write_row(counts, c, t);
     }
 }
 
-void flag_reports_changed(struct flag_reports *r, struct context *c, struct turn *t,
-                          struct bytes name, const struct flag_state *flag)
+void flag_reports_on_change(struct flag_reports *r, struct context *c, struct turn *t,
+                            struct bytes name, const struct flag_state *flag)
 {
     struct flag_counts **at = find_counts(r, name);
     struct arena mem = {0};

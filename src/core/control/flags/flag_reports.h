@@ -28,13 +28,13 @@ struct flag_reports { /* valid and empty when zeroed */
 void flag_reports_deinit(struct flag_reports *r);
 
 /* Counts the reports. Returns how many concerned users of a running canary. */
-uint32_t flag_reports_count(struct flag_reports *r, const struct context *c, const struct turn *t,
-                            const struct flag_state *flag, const struct report_flag *request);
+uint32_t flag_reports_record(struct flag_reports *r, const struct context *c, const struct turn *t,
+                             const struct flag_state *flag, const struct report_flag *request);
 /* Writes the counts that are due. Call about once a second. */
 void flag_reports_flush(struct flag_reports *r, struct context *c, struct turn *t);
 /* Discards the counts of an earlier step or canary after a flag has changed. `flag` is NULL if it was removed. */
-void flag_reports_changed(struct flag_reports *r, struct context *c, struct turn *t,
-                          struct bytes name, const struct flag_state *flag);
+void flag_reports_on_change(struct flag_reports *r, struct context *c, struct turn *t,
+                            struct bytes name, const struct flag_state *flag);
 
 /* Adds up the rows of all hosts. */
 void flag_reports_sum(const struct context *c, const struct turn *t, const struct flag_state *flag,

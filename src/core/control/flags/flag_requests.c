@@ -52,7 +52,7 @@ static uint32_t count_flags(const struct turn *t)
 
 /* ---- changes ---- */
 
-static bool same_spec(const struct flag_spec *a, const struct flag_spec *b)
+static bool is_same_spec(const struct flag_spec *a, const struct flag_spec *b)
 {
     struct buf x = {0}, y = {0};
 
@@ -65,7 +65,7 @@ static bool same_spec(const struct flag_spec *a, const struct flag_spec *b)
     return same;
 }
 
-static bool same_canary(const struct flag_spec *a, const struct flag_spec *b)
+static bool is_same_canary(const struct flag_spec *a, const struct flag_spec *b)
 {
     struct flag_spec x = {.name = a->name, .kind = a->kind, .value = a->value, .trial = a->trial};
     struct flag_spec y = {.name = b->name, .kind = b->kind, .value = b->value, .trial = b->trial};
@@ -73,7 +73,7 @@ static bool same_canary(const struct flag_spec *a, const struct flag_spec *b)
     /* `trial` holds the canary's settings. The time and the number of reports per step may change during a rollout. */
     x.trial.every_ms = y.trial.every_ms;
     x.trial.reports = y.trial.reports;
-    return same_spec(&x, &y);
+    return is_same_spec(&x, &y);
 }
 
 static void remove_canaries(struct request *r, struct bytes name)
@@ -96,11 +96,11 @@ static int store_flag(struct request *r, const struct flag_spec *spec, bool rest
     struct flag_state previous;
     struct buf value = {0};
     bool continues = flag_rows_get(r->t->state, spec->name, &previous, &r->mem) && !restart &&
-                     same_canary(spec, &previous.row.spec);
+                     is_same_canary(spec, &previous.row.spec);
 
-    if (continues && same_spec(spec, &previous.row.spec))
+    if (continues && is_same_spec(spec, &previous.row.spec))
         return 0;
-    if (flag_arms(spec))
+    if (flag_arm_count(spec))
         row.round = continues ? previous.row.round : turn_ulid(r->t);
     flag_row_encode(&value, &row);
     int result = state_put(r->t->state, TABLE_ID_FLAG, flag_rows_key(spec->name, &r->mem),
@@ -111,7 +111,7 @@ static int store_flag(struct request *r, const struct flag_spec *spec, bool rest
     if (result || continues)
         return result;
     remove_canaries(r, spec->name);
-    return flag_arms(spec) ? flag_rollouts_step(r->t, &row, /* step= */ 0) : 0;
+    return flag_arm_count(spec) ? flag_rollouts_set_step(r->t, &row, /* step= */ 0) : 0;
 }
 
 /* Returns NULL, or the reason for rejecting the whole request. */
@@ -119,7 +119,7 @@ static const char *validate_put(struct request *r, const struct put_flags *reque
 {
     uint32_t count = count_flags(r->t);
 
-    if (members_feature(r->c->catalog.members) < FEATURE_FLAGS)
+    if (members_feature_level(r->c->catalog.members) < FEATURE_FLAGS)
         return "some hosts run a version without flags: upgrade them first";
     for (uint32_t i = 0; i < request->flags_n; i++) {
         const struct flag_spec *spec = &request->flags[i];
@@ -159,7 +159,7 @@ static void handle_put(struct request *r, const struct put_flags *request)
     reply_success(r,
                   arena_printf(&r->mem, "%u of %u flags changed", (unsigned)changed,
                                (unsigned)request->flags_n),
-                  state_unstored(r->t->state));
+                  state_unstored_token(r->t->state));
 }
 
 static void handle_drop(struct request *r, const struct drop_flag *request)
@@ -177,7 +177,7 @@ static void handle_drop(struct request *r, const struct drop_flag *request)
     reply_success(r,
                   arena_printf(&r->mem, BYTES_FMT " is removed: applications use their own default",
                                BYTES_ARG(request->name)),
-                  state_unstored(r->t->state));
+                  state_unstored_token(r->t->state));
 }
 
 /* ---- queries and reports ---- */
@@ -188,7 +188,7 @@ static struct flag_info info_of(struct request *r, const struct flag_state *flag
                              .progress = flag->progress,
                              .changed_ms = flag->row.changed_ms,
                              .by = flag->row.by,
-                             .arms_n = flag_arms(&flag->row.spec)};
+                             .arms_n = flag_arm_count(&flag->row.spec)};
 
     if (!info.arms_n)
         return info;
@@ -197,7 +197,7 @@ static struct flag_info info_of(struct request *r, const struct flag_state *flag
 
     flag_reports_sum(r->c, r->t, flag, tallies);
     for (uint32_t i = 0; i < info.arms_n; i++)
-        arms[i] = flag_tally_arm(&tallies[i]);
+        arms[i] = flag_tally_to_arm(&tallies[i]);
     info.arms = arms;
     return info;
 }
@@ -230,9 +230,10 @@ static void handle_report(struct request *r, struct flag_reports *reports,
     struct flag_state flag;
 
     for (uint32_t i = 0; i < request->reports_n; i++) {
-        const struct flag_report *one = &request->reports[i];
+        const struct flag_report *report = &request->reports[i];
 
-        if (!one->user.len || one->score > FLAG_SCORE_MAX || one->score < -FLAG_SCORE_MAX) {
+        if (!report->user.len || report->score > FLAG_SCORE_MAX ||
+            report->score < -FLAG_SCORE_MAX) {
             turn_fail(
                 r->t, r->in, FAIL_CODE_BAD_REQUEST,
                 "a report must name its user, and a score must be between -1000000 and 1000000");
@@ -241,7 +242,7 @@ static void handle_report(struct request *r, struct flag_reports *reports,
     }
     if (!find_or_fail(r, request->name, &flag))
         return;
-    uint32_t counted = flag_reports_count(reports, r->c, r->t, &flag, request);
+    uint32_t counted = flag_reports_record(reports, r->c, r->t, &flag, request);
 
     reply_success(r,
                   arena_printf(&r->mem, "%u of %u reports are about users of a running canary",
@@ -259,7 +260,7 @@ void flag_requests_receive(struct flag_reports *reports, struct context *c, stru
     struct wire_error err;
 
     if (wire_decode(message, type, in->payload, &r.mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else if (kind == WIRE_PUT_FLAGS)
         handle_put(&r, message);
     else if (kind == WIRE_DROP_FLAG)

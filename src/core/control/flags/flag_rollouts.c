@@ -6,8 +6,8 @@
 #include "core/state/journal.h"
 #include "core/wire/text.h"
 
-#define VALUE_SHOWN 40u /* bytes */
-#define ROUND_TEXT  26u
+#define VALUE_TEXT_MAX 40u /* bytes */
+#define ROUND_ID_LEN   26u
 
 static int store_progress(struct turn *t, const struct flag_row *flag,
                           const struct flag_progress *progress)
@@ -27,26 +27,27 @@ static int store_progress(struct turn *t, const struct flag_row *flag,
     return result;
 }
 
-int flag_rollouts_step(struct turn *t, const struct flag_row *flag, uint32_t step)
+int flag_rollouts_set_step(struct turn *t, const struct flag_row *flag, uint32_t step)
 {
-    bool all = !flag_is_experiment(&flag->spec) && flag_step_ppm(&flag->spec, step) == FLAG_PPM;
+    bool covers_all_users =
+        !flag_is_experiment(&flag->spec) && flag_step_ppm(&flag->spec, step) == FLAG_PPM;
 
-    return store_progress(
-        t, flag,
-        &(struct flag_progress){.phase = all ? FLAG_PHASE_COMPLETE : FLAG_PHASE_RUNNING,
-                                .step = step,
-                                .since_ms = t->wall_us / KITH_MS});
+    return store_progress(t, flag,
+                          &(struct flag_progress){.phase = covers_all_users ? FLAG_PHASE_COMPLETE
+                                                                            : FLAG_PHASE_RUNNING,
+                                                  .step = step,
+                                                  .since_ms = t->wall_us / KITH_MS});
 }
 
 /* Withdraws the canary if this arm (variant) performs worse than arm 0, the control. */
 static enum flag_verdict guard_arm(struct turn *t, const struct flag_state *flag,
                                    const struct flag_tally *arms, uint32_t arm)
 {
-    struct bytes value = wire_text_clip(flag_arm_value(&flag->row.spec, arm)->text, VALUE_SHOWN);
+    struct bytes value = wire_text_clip(flag_arm_value(&flag->row.spec, arm)->text, VALUE_TEXT_MAX);
     struct buf why = {0};
 
     buf_printf(&why, "with " BYTES_FMT ", ", BYTES_ARG(value));
-    enum flag_verdict verdict = flag_guard(&arms[arm], &arms[0], &why);
+    enum flag_verdict verdict = flag_guard_compare(&arms[arm], &arms[0], &why);
 
     if (verdict == FLAG_VERDICT_WORSE)
         (void)store_progress(
@@ -66,7 +67,7 @@ static void evaluate_canary(const struct context *c, struct turn *t, const struc
     bool fine = true;
 
     flag_reports_sum(c, t, flag, arms);
-    for (uint32_t i = 1; i < flag_arms(&flag->row.spec); i++) {
+    for (uint32_t i = 1; i < flag_arm_count(&flag->row.spec); i++) {
         enum flag_verdict verdict = guard_arm(t, flag, arms, i);
 
         if (verdict == FLAG_VERDICT_WORSE)
@@ -75,14 +76,14 @@ static void evaluate_canary(const struct context *c, struct turn *t, const struc
     }
     if (fine && flag->progress.step + 1 < canary->steps_n && arms[1].requests >= canary->reports &&
         t->wall_us / KITH_MS - canary->every_ms >= flag->progress.since_ms)
-        (void)flag_rollouts_step(t, &flag->row, flag->progress.step + 1);
+        (void)flag_rollouts_set_step(t, &flag->row, flag->progress.step + 1);
 }
 
 /* Parses the round id, which identifies one rollout of a flag, from a canary's key. Returns false for other keys. */
-static bool round_of(struct bytes key, struct ulid *ret)
+static bool parse_round_id(struct bytes key, struct ulid *ret)
 {
-    return bytes_starts(key, bytes_str(FLAG_ROWS_CANARY)) && key.len > ROUND_TEXT &&
-           ulid_parse(ret, bytes_of(key.data + key.len - ROUND_TEXT, ROUND_TEXT)) == 0;
+    return bytes_starts(key, bytes_str(FLAG_ROWS_CANARY)) && key.len > ROUND_ID_LEN &&
+           ulid_parse(ret, bytes_of(key.data + key.len - ROUND_ID_LEN, ROUND_ID_LEN)) == 0;
 }
 
 void flag_rollouts_tick(struct context *c, struct turn *t)
@@ -95,8 +96,8 @@ void flag_rollouts_tick(struct context *c, struct turn *t)
         struct flag_state flag;
         struct ulid round;
 
-        if (row->version.major < FLAG_MAJOR_WITHDRAWN && round_of(row->key, &round) &&
-            place_coordinates(&c->catalog, &round) &&
+        if (row->version.major < FLAG_MAJOR_WITHDRAWN && parse_round_id(row->key, &round) &&
+            coordinator_is_self(&c->catalog, &round) &&
             flag_rows_get(t->state, flag_rows_name(row->key), &flag, &mem) &&
             ulid_equal(&round, &flag.row.round) && flag.progress.phase == FLAG_PHASE_RUNNING)
             evaluate_canary(c, t, &flag);
@@ -118,8 +119,8 @@ static void journal_progress(struct turn *t, const struct flag_state *flag)
                          (unsigned)(ppm / 100 % 100));
 }
 
-void flag_rollouts_row(struct flag_reports *r, struct lookup_changes *l, struct context *c,
-                       struct turn *t, const struct row *row)
+void flag_rollouts_on_row(struct flag_reports *r, struct lookup_changes *l, struct context *c,
+                          struct turn *t, const struct row *row)
 {
     struct bytes name = flag_rows_name(row->key);
     struct arena mem = {0};
@@ -128,8 +129,8 @@ void flag_rollouts_row(struct flag_reports *r, struct lookup_changes *l, struct 
     bool exists = flag_rows_get(t->state, name, &flag, &mem);
 
     flag_rows_touch(l, name);
-    flag_reports_changed(r, c, t, name, exists ? &flag : NULL);
-    if (exists && round_of(row->key, &round) && ulid_equal(&round, &flag.row.round))
+    flag_reports_on_change(r, c, t, name, exists ? &flag : NULL);
+    if (exists && parse_round_id(row->key, &round) && ulid_equal(&round, &flag.row.round))
         journal_progress(t, &flag);
     arena_deinit(&mem);
 }

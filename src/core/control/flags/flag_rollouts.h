@@ -11,13 +11,13 @@
 #include "core/control/flags/flag_reports.h"
 
 /* Moves the flag's canary to `step`. Returns the result of state_put(). */
-int flag_rollouts_step(struct turn *t, const struct flag_row *flag, uint32_t step);
+int flag_rollouts_set_step(struct turn *t, const struct flag_row *flag, uint32_t step);
 
 /* Evaluates the running canaries that this host coordinates. Call about once a second. */
 void flag_rollouts_tick(struct context *c, struct turn *t);
 
 /* A row of table flag changed. */
-void flag_rollouts_row(struct flag_reports *r, struct lookup_changes *l, struct context *c,
-                       struct turn *t, const struct row *row);
+void flag_rollouts_on_row(struct flag_reports *r, struct lookup_changes *l, struct context *c,
+                          struct turn *t, const struct row *row);
 
 #endif

@@ -44,7 +44,7 @@ static void resolve_slot(struct heal_pass *pass, struct bytes series, struct hea
 
     if (!s || !bytes_starts(series, bytes_str("instance/")))
         return;
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         struct buf text = {0};
 
@@ -70,13 +70,13 @@ static uint32_t count_usable_hosts(const struct context *c)
 
 /* A lost host counts as replaced once the number of usable hosts has recovered, even if that host never returns. */
 static void check_lost_host(const struct heal_pass *pass, const struct heal *known,
-                            struct heal_target *p)
+                            struct heal_target *target)
 {
-    uint32_t now = count_usable_hosts(&pass->c->context);
+    uint32_t usable = count_usable_hosts(&pass->c->context);
 
-    p->problem.hosts = now + 1;
-    if (known && known->row.hosts && now >= known->row.hosts)
-        p->observed = (struct heal_observation){.health = HEAL_HEALTHY};
+    target->problem.hosts = usable + 1;
+    if (known && known->row.hosts && usable >= known->row.hosts)
+        target->observed = (struct heal_observation){.health = HEAL_HEALTHY};
 }
 
 /* Whether a lost host is being replaced, which will add capacity. */
@@ -96,26 +96,27 @@ static void check_alert(struct heal_pass *pass, const struct alert *alert,
 {
     const struct alert_row *row = &alert->row;
     const struct heal *known = heal_rows_find(pass->rows, pass->rows_n, alert->id);
-    struct heal_target p = {.id = alert->id, .flow = flow};
+    struct heal_target target = {.id = alert->id, .flow = flow};
 
     if (row->over_ms && (!known || known->row.over_ms))
         return;
-    p.problem = (struct heal_row){.subject = row->subject, .node = row->node, .text = row->text};
-    p.observed = (struct heal_observation){.health = row->over_ms ? HEAL_HEALTHY : HEAL_UNHEALTHY,
-                                           .since_ms = row->over_ms};
-    resolve_slot(pass, row->series, &p.problem);
+    target.problem =
+        (struct heal_row){.subject = row->subject, .node = row->node, .text = row->text};
+    target.observed = (struct heal_observation){
+        .health = row->over_ms ? HEAL_HEALTHY : HEAL_UNHEALTHY, .since_ms = row->over_ms};
+    resolve_slot(pass, row->series, &target.problem);
     if (bytes_starts(row->series, bytes_str(MEMBER_SERIES_PREFIX)))
-        check_lost_host(pass, known, &p);
+        check_lost_host(pass, known, &target);
     if (bytes_equal_str(row->rule, RULE_NO_CAPACITY))
-        p.observed.blocked = is_replacing_host(pass);
-    heal_advance(pass, &p);
+        target.observed.blocked = is_replacing_host(pass);
+    heal_advance(pass, &target);
 }
 
 void heal_alerts(struct heal_pass *pass)
 {
     const struct control *c = pass->c;
     uint32_t n;
-    const struct alert *all = alert_rows(pass->t->state, &pass->mem, &n);
+    const struct alert *all = alert_rows_load(pass->t->state, &pass->mem, &n);
 
     for (uint32_t i = 0; i < n; i++) {
         const struct heal_flow *flow = flow_of(&c->healing.flows, all[i].row.rule);

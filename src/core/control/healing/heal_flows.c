@@ -6,54 +6,55 @@
         (const uint8_t *)(text), sizeof(text) - 1                                                  \
     }
 #define STEPS(array) .steps = (array), .steps_n = COUNT(array)
-#define MIN_MS       (60u * 1000)
-#define HOUR_MS      (60 * MIN_MS)
+#define MINUTE_MS    (60u * 1000)
+#define HOUR_MS      (60 * MINUTE_MS)
 
 /* On another host the instance starts without backoff, and a corrupt program file may be intact there. */
 static const struct heal_step crashes[] = {
-    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
-    {.action = HEAL_ACTION_MOVE, .within_ms = 2 * MIN_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = 2 * MINUTE_MS},
 };
 /* FRESH restarts the instance with an empty cache directory. */
 static const struct heal_step hangs[] = {
-    {.action = HEAL_ACTION_RESTART, .within_ms = MIN_MS},
-    {.action = HEAL_ACTION_FRESH, .within_ms = MIN_MS},
-    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
-    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS}, /* the second host may be faulty too */
-    {.action = HEAL_ACTION_RESTART, .within_ms = 2 * MIN_MS},
+    {.action = HEAL_ACTION_RESTART, .within_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_FRESH, .within_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = MINUTE_MS}, /* the second host may be faulty too */
+    {.action = HEAL_ACTION_RESTART, .within_ms = 2 * MINUTE_MS},
 };
 static const struct heal_step unreachable[] = {
-    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
-    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
-    {.action = HEAL_ACTION_RESTART, .within_ms = 2 * MIN_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_RESTART, .within_ms = 2 * MINUTE_MS},
 };
-static const struct heal_step stale[] = {
-    {.action = HEAL_ACTION_FRESH, .within_ms = MIN_MS},
-    {.action = HEAL_ACTION_MOVE, .within_ms = MIN_MS},
-    {.action = HEAL_ACTION_MOVE, .within_ms = 2 * MIN_MS},
+static const struct heal_step stale_data[] = {
+    {.action = HEAL_ACTION_FRESH, .within_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_MOVE, .within_ms = 2 * MINUTE_MS},
 };
 /* REST quarantines the host. */
-static const struct heal_step bad_host[] = {{.action = HEAL_ACTION_REST, .within_ms = MIN_MS}};
+static const struct heal_step bad_host[] = {{.action = HEAL_ACTION_REST, .within_ms = MINUTE_MS}};
 
 /* Cleaning removes only rotated logs and unused images. Anything more is left to the host's hook. */
 static const struct heal_step disk[] = {
-    {.action = HEAL_ACTION_CLEAN, .within_ms = 3 * MIN_MS},
-    {.action = HEAL_ACTION_HOOK, .within_ms = 10 * MIN_MS},
-    {.action = HEAL_ACTION_REST, .within_ms = 10 * MIN_MS},
+    {.action = HEAL_ACTION_CLEAN, .within_ms = 3 * MINUTE_MS},
+    {.action = HEAL_ACTION_HOOK, .within_ms = 10 * MINUTE_MS},
+    {.action = HEAL_ACTION_REST, .within_ms = 10 * MINUTE_MS},
 };
-static const struct heal_step by_hook[] = {{.action = HEAL_ACTION_HOOK, .within_ms = 10 * MIN_MS}};
+static const struct heal_step by_hook[] = {
+    {.action = HEAL_ACTION_HOOK, .within_ms = 10 * MINUTE_MS}};
 static const struct heal_step clock[] = {
-    {.action = HEAL_ACTION_HOOK, .within_ms = 5 * MIN_MS},
-    {.action = HEAL_ACTION_REST, .within_ms = 10 * MIN_MS},
+    {.action = HEAL_ACTION_HOOK, .within_ms = 5 * MINUTE_MS},
+    {.action = HEAL_ACTION_REST, .within_ms = 10 * MINUTE_MS},
 };
 /* SPARE undrains a host that has the tag `spare`. */
-static const struct heal_step gone[] = {
-    {.action = HEAL_ACTION_SPARE, .within_ms = MIN_MS},
-    {.action = HEAL_ACTION_HOOK, .within_ms = 15 * MIN_MS},
+static const struct heal_step lost_host[] = {
+    {.action = HEAL_ACTION_SPARE, .within_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_HOOK, .within_ms = 15 * MINUTE_MS},
 };
 static const struct heal_step more_hosts[] = {
-    {.action = HEAL_ACTION_SPARE, .within_ms = 2 * MIN_MS},
-    {.action = HEAL_ACTION_HOOK, .within_ms = 15 * MIN_MS},
+    {.action = HEAL_ACTION_SPARE, .within_ms = 2 * MINUTE_MS},
+    {.action = HEAL_ACTION_HOOK, .within_ms = 15 * MINUTE_MS},
 };
 #define ALERT(rule_name) .trouble = HEAL_TROUBLE_ALERT, .rule = TEXT(rule_name)
 
@@ -75,7 +76,7 @@ static const struct heal_flow builtin_flows[] = {
      .per_ms = HOUR_MS},
     {.name = TEXT("stale-data"),
      .trouble = HEAL_TROUBLE_STALE_DATA,
-     STEPS(stale),
+     STEPS(stale_data),
      .budget = 20,
      .per_ms = HOUR_MS},
     {.name = TEXT("bad-host"),
@@ -95,7 +96,11 @@ static const struct heal_flow builtin_flows[] = {
      .budget = 20,
      .per_ms = HOUR_MS},
     {.name = TEXT("clock"), ALERT("clock-off"), STEPS(clock), .budget = 20, .per_ms = HOUR_MS},
-    {.name = TEXT("host-gone"), ALERT("host-gone"), STEPS(gone), .budget = 4, .per_ms = HOUR_MS},
+    {.name = TEXT("host-gone"),
+     ALERT("host-gone"),
+     STEPS(lost_host),
+     .budget = 4,
+     .per_ms = HOUR_MS},
     {.name = TEXT("no-room"), ALERT("no-room"), STEPS(more_hosts), .budget = 4, .per_ms = HOUR_MS},
 };
 
@@ -136,7 +141,7 @@ void flows_load(struct flow_set *f, const struct state *state)
     }
     f->flows = flows;
     f->applied_n = applied.flows_n;
-    f->on = applied.on;
+    f->enabled = applied.on;
 }
 
 void flows_deinit(struct flow_set *f)
@@ -145,7 +150,7 @@ void flows_deinit(struct flow_set *f)
     *f = (struct flow_set){0};
 }
 
-const struct heal_flow *flows_for(const struct flow_set *f, enum heal_trouble trouble)
+const struct heal_flow *flows_find_by_problem(const struct flow_set *f, enum heal_trouble trouble)
 {
     for (uint32_t i = 0; i < f->flows_n; i++) {
         if (!f->flows[i].off && f->flows[i].trouble == trouble)
@@ -154,7 +159,7 @@ const struct heal_flow *flows_for(const struct flow_set *f, enum heal_trouble tr
     return NULL;
 }
 
-const struct heal_flow *flows_named(const struct flow_set *f, struct bytes name)
+const struct heal_flow *flows_find_by_name(const struct flow_set *f, struct bytes name)
 {
     return find_flow(f->flows, f->flows_n, name);
 }

@@ -13,7 +13,7 @@ struct flow_set { /* empty when zeroed; free with flows_deinit() */
     struct arena mem;
     const struct heal_flow *flows;
     uint32_t flows_n, applied_n; /* the first applied_n flows are the user's */
-    bool on;
+    bool enabled;
 };
 
 /* Returns the built-in workflows. */
@@ -24,7 +24,7 @@ void flows_load(struct flow_set *f, const struct state *state);
 void flows_deinit(struct flow_set *f);
 
 /* Returns the first enabled workflow for this kind of problem, or NULL. */
-const struct heal_flow *flows_for(const struct flow_set *f, enum heal_trouble trouble);
-const struct heal_flow *flows_named(const struct flow_set *f, struct bytes name);
+const struct heal_flow *flows_find_by_problem(const struct flow_set *f, enum heal_trouble trouble);
+const struct heal_flow *flows_find_by_name(const struct flow_set *f, struct bytes name);
 
 #endif

@@ -2,7 +2,7 @@
 #include "core/wire/text.h"
 
 /* The coordinator of this id remediates all hosts. */
-static const struct ulid cluster;
+static const struct ulid zero_id;
 
 /* Whether the row records that a move to another host fixed a slot within the last HEALING_SPAN. `over_ms` is when
  * the remediation ended. */
@@ -30,28 +30,29 @@ static void evaluate_host(struct heal_pass *pass, const struct member *m)
         buf_printf(&names, "%s" BYTES_FMT, count++ ? ", " : "", BYTES_ARG(row->subject));
     }
     bool is_bad = count >= HEALING_BAD_HOST_SLOTS;
-    struct heal_target p = {
-        .flow = is_bad ? flows_for(&pass->c->healing.flows, HEAL_TROUBLE_BAD_HOST) : NULL,
+    struct heal_target target = {
+        .flow =
+            is_bad ? flows_find_by_problem(&pass->c->healing.flows, HEAL_TROUBLE_BAD_HOST) : NULL,
         .observed = {.health = quarantines_has(quarantine, &m->id, pass->now_ms) ? HEAL_HEALTHY
                                                                                  : HEAL_UNHEALTHY}};
 
-    p.problem = (struct heal_row){
+    target.problem = (struct heal_row){
         .subject = wire_text_clip(arena_bytes(&pass->mem, m->row->name), HEAL_ROW_SUBJECT_MAX),
         .node = m->id,
         .text = wire_text_clip(
             bytes_str(arena_printf(&pass->mem, "%u became healthy after leaving it: %s", count,
                                    buf_cstr(&names))),
             HEAL_ROW_TEXT_MAX)};
-    p.id = heal_id(p.problem.subject);
+    target.id = heal_id(target.problem.subject);
     buf_deinit(&names);
-    heal_advance(pass, &p);
+    heal_advance(pass, &target);
 }
 
 void heal_hosts(struct heal_pass *pass)
 {
     const struct catalog *c = &pass->c->context.catalog;
 
-    if (!pass->rows_n || !place_coordinates(c, &cluster))
+    if (!pass->rows_n || !coordinator_is_self(c, &zero_id))
         return;
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
         if (m->row && m->state == MEMBER_STATE_ALIVE)

@@ -25,7 +25,7 @@ struct heal_target {
 };
 
 /* Starts, continues or closes the target's remediation. */
-void heal_advance(struct heal_pass *pass, const struct heal_target *p);
+void heal_advance(struct heal_pass *pass, const struct heal_target *target);
 
 /* Checks the slots of the services that this host coordinates. */
 void heal_slots(struct heal_pass *pass);

@@ -83,7 +83,8 @@ void heal_record_step(struct heal_row *row, const struct heal_try *attempt,
     row->state = HEAL_STATE_WORKING;
 }
 
-uint32_t heal_spent(const struct heal_flow *flow, const struct heal_row *row, int64_t now_ms)
+uint32_t heal_count_recent_steps(const struct heal_flow *flow, const struct heal_row *row,
+                                 int64_t now_ms)
 {
     uint32_t spent = 0;
 

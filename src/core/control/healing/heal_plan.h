@@ -47,6 +47,7 @@ void heal_record_step(struct heal_row *row, const struct heal_try *attempt,
                       struct heal_try *storage);
 
 /* Returns how many steps in this row currently count against the workflow's budget. */
-uint32_t heal_spent(const struct heal_flow *flow, const struct heal_row *row, int64_t now_ms);
+uint32_t heal_count_recent_steps(const struct heal_flow *flow, const struct heal_row *row,
+                                 int64_t now_ms);
 
 #endif

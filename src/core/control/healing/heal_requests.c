@@ -41,13 +41,13 @@ static uint32_t format_attempts(const struct heal_row *row, struct bytes *ret, s
     return n;
 }
 
-static struct heal_info info_of(const struct heal *one, struct arena *mem)
+static struct heal_info info_of(const struct heal *heal, struct arena *mem)
 {
-    const struct heal_row *row = &one->row;
+    const struct heal_row *row = &heal->row;
     struct bytes *lines = arena_array(mem, HEAL_INFO_TRIED_MAX_ITEMS, sizeof(*lines));
 
     return (struct heal_info){
-        .id = bytes_str(arena_printf(mem, "%016llx", (unsigned long long)one->id)),
+        .id = bytes_str(arena_printf(mem, "%016llx", (unsigned long long)heal->id)),
         .flow = row->flow,
         .subject = row->subject,
         .state = row->state,
@@ -86,7 +86,7 @@ void heal_reply_list(struct turn *t, const struct incoming *in)
         arena_deinit(&mem);
         return;
     }
-    const struct heal *rows = heal_rows(t->state, &mem, &n);
+    const struct heal *rows = heal_rows_load(t->state, &mem, &n);
     struct heal_info *infos = arena_array(&mem, n, sizeof(*infos));
 
     for (uint32_t i = 0; i < n && list.heals_n < HEAL_LIST_HEALS_MAX_ITEMS; i++) {
@@ -97,7 +97,7 @@ void heal_reply_list(struct turn *t, const struct incoming *in)
         qsort(infos, list.heals_n, sizeof(*infos), compare_heals);
     list.heals = infos;
     flows_load(&flows, t->state);
-    list.on = flows.on;
+    list.on = flows.enabled;
     heal_list_encode(&out, &list);
     turn_reply(t, in, WIRE_HEAL_LIST, buf_bytes(&out), /* wait= */ 0);
     buf_deinit(&out);
@@ -108,14 +108,14 @@ void heal_reply_list(struct turn *t, const struct incoming *in)
 uint32_t heal_explain(const struct turn *t, const struct ulid *service, struct bytes *lines,
                       uint32_t max, struct arena *mem)
 {
-    static const char *const how[] = {[HEAL_STATE_WORKING] = "is being remediated",
-                                      [HEAL_STATE_MENDED] = "was remediated",
-                                      [HEAL_STATE_PASSED] = "is healthy again",
-                                      [HEAL_STATE_FAILED] = "could not be remediated",
-                                      [HEAL_STATE_HELD] = "waits for remediation"};
+    static const char *const state_texts[] = {[HEAL_STATE_WORKING] = "is being remediated",
+                                              [HEAL_STATE_MENDED] = "was remediated",
+                                              [HEAL_STATE_PASSED] = "is healthy again",
+                                              [HEAL_STATE_FAILED] = "could not be remediated",
+                                              [HEAL_STATE_HELD] = "waits for remediation"};
     struct bytes steps[HEAL_INFO_TRIED_MAX_ITEMS];
     uint32_t n, count = 0;
-    const struct heal *rows = heal_rows(t->state, mem, &n);
+    const struct heal *rows = heal_rows_load(t->state, mem, &n);
 
     for (uint32_t i = 0; i < n && count < max; i++) {
         const struct heal_row *row = &rows[i].row;
@@ -124,7 +124,7 @@ uint32_t heal_explain(const struct turn *t, const struct ulid *service, struct b
             (row->over_ms && t->wall_us / KITH_MS - row->over_ms > HEAL_EXPLAIN_MS))
             continue;
         lines[count++] = bytes_str(arena_printf(mem, BYTES_FMT " %s (" BYTES_FMT "): " BYTES_FMT,
-                                                BYTES_ARG(row->subject), how[row->state],
+                                                BYTES_ARG(row->subject), state_texts[row->state],
                                                 BYTES_ARG(row->flow), BYTES_ARG(row->text)));
         uint32_t tried_n = format_attempts(row, steps, mem);
 
@@ -151,7 +151,7 @@ void heal_reply_flows(struct turn *t, const struct incoming *in)
     heal_flow_list_encode(
         &out, &(struct heal_flow_list){.flows = set.flows,
                                        .flows_n = request.put ? set.applied_n : set.flows_n,
-                                       .on = set.on});
+                                       .on = set.enabled});
     turn_reply(t, in, WIRE_HEAL_FLOW_LIST, buf_bytes(&out), /* wait= */ 0);
     buf_deinit(&out);
     flows_deinit(&set);
@@ -203,9 +203,9 @@ static void store_flows(struct turn *t, const struct incoming *in,
     done_encode(&out, &(struct done){.text = describe_change(request, mem),
                                      .warning = request->only_on
                                                     ? (struct bytes){0}
-                                                    : misnamed_flows(t->state, flows, builtin,
-                                                                     builtin_n, mem)});
-    turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+                                                    : misnamed_check_flows(t->state, flows, builtin,
+                                                                           builtin_n, mem)});
+    turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
 }
 
@@ -220,7 +220,7 @@ void heal_put_flows(struct context *c, struct turn *t, const struct incoming *in
     flows_load(&set, t->state);
     if (put_heal_flows_decode(&request, in->payload, &mem, &err)) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
-    } else if (members_feature(c->catalog.members) < FEATURE_ALERTS) {
+    } else if (members_feature_level(c->catalog.members) < FEATURE_ALERTS) {
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "some hosts run an earlier version: upgrade them first");
     } else if ((error = validate_flows(&request.flows))) {

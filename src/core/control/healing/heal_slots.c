@@ -14,7 +14,7 @@ static bool has_unhealthy_dependency(const struct catalog *c, const struct servi
         for (uint32_t i = 0; i < count[k]; i++) {
             const struct service *s = catalog_find(c, names[k][i]);
 
-            if (s && !s->job && service_wanted(c, s) && !service_healthy(c, s) &&
+            if (s && !s->job && service_wanted_count(c, s) && !service_count_healthy(c, s) &&
                 !service_count_done(s, /* succeeded= */ true))
                 return true;
         }
@@ -44,8 +44,8 @@ static struct bytes subject_of(const struct catalog *c, const struct service *s,
 
 static bool is_healthy(const struct catalog *c, const struct instance *i)
 {
-    return (i->state == INSTANCE_STATE_RUNNING && !i->young && instance_healthy(c, i)) ||
-           instance_done(i);
+    return (i->state == INSTANCE_STATE_RUNNING && !i->young && instance_is_healthy(c, i)) ||
+           instance_is_done(i);
 }
 
 static struct slot_sample sample_slot(const struct catalog *c, const struct service *s,
@@ -63,7 +63,7 @@ static struct slot_sample sample_slot(const struct catalog *c, const struct serv
         .state = (enum instance_state)i->state,
         .healthy = is_healthy(c, i),
         .partitioned = !ulid_is_zero(&row->unreached),
-        .slow = service_spec(c, s)->data == DATA_KIND_STATE,
+        .stateful = service_spec(c, s)->data == DATA_KIND_STATE,
         .blocked = row->waits_n > 0 ||
                    (!is_healthy(c, i) && has_unhealthy_dependency(c, service_spec(c, s)))};
 }
@@ -73,23 +73,23 @@ static const struct heal_flow *pick_flow(const struct heal_pass *pass, bool is_s
                                          enum heal_trouble specific, enum heal_trouble general)
 {
     const struct flow_set *flows = &pass->c->healing.flows;
-    const struct heal_flow *flow = is_specific ? flows_for(flows, specific) : NULL;
+    const struct heal_flow *flow = is_specific ? flows_find_by_problem(flows, specific) : NULL;
 
-    return flow ? flow : flows_for(flows, general);
+    return flow ? flow : flows_find_by_problem(flows, general);
 }
 
 static const struct heal_flow *flow_for(const struct heal_pass *pass,
                                         const struct service_spec *spec, const struct slot_watch *w,
                                         const struct instance_row *row)
 {
-    if (slot_watch_crashes(w))
+    if (slot_watch_is_crash_looping(w))
         return pick_flow(pass, spec->data == DATA_KIND_CACHE && hold_tracks_data(spec),
                          HEAL_TROUBLE_STALE_DATA, HEAL_TROUBLE_CRASH_LOOP);
     const struct heal_flow *flow = pick_flow(pass, !ulid_is_zero(&row->unreached),
                                              HEAL_TROUBLE_UNREACHABLE, HEAL_TROUBLE_HUNG);
-    kith_time for_us = flow && flow->for_ms ? flow->for_ms * KITH_MS : SLOT_WATCH_HUNG_AFTER;
+    kith_time timeout_us = flow && flow->for_ms ? flow->for_ms * KITH_MS : SLOT_WATCH_HUNG_AFTER;
 
-    return flow && slot_watch_hangs(w, for_us, pass->t->now_us) ? flow : NULL;
+    return flow && slot_watch_is_hung(w, timeout_us, pass->t->now_us) ? flow : NULL;
 }
 
 /* Uses the reason that the instance's host reported. */
@@ -158,14 +158,14 @@ static void record_exits(struct heal_pass *pass)
         const struct instance *i = catalog_instance(c, &exits->node[k], &exits->instance[k]);
 
         /* A failed instance may already have lost its slot to another host. Its exit still counts against the slot. */
-        if (!i || (!instance_placed(c, i) && i->state != INSTANCE_STATE_FAILED) ||
-            !place_coordinates(c, &i->service->id))
+        if (!i || (!instance_is_placed(c, i) && i->state != INSTANCE_STATE_FAILED) ||
+            !coordinator_is_self(c, &i->service->id))
             continue;
         struct slot slot = instance_slot(i);
         struct slot_sample sample =
             sample_slot(c, i->service, &slot, i, instance_decode(i, &pass->mem));
 
-        slot_watch_exited(&pass->c->healing.watches, &sample, pass->t->now_us);
+        slot_watch_on_exit(&pass->c->healing.watches, &sample, pass->t->now_us);
     }
     exits->count = 0;
 }
@@ -199,20 +199,21 @@ static void check_slot(struct heal_pass *pass, const struct service *s, const st
 void heal_slots(struct heal_pass *pass)
 {
     const struct catalog *c = &pass->c->context.catalog;
-    struct target_list all = {.items = arena_array(&pass->mem, SLOT_WATCH_MAX, sizeof(*all.items))};
+    struct target_list targets = {
+        .items = arena_array(&pass->mem, SLOT_WATCH_MAX, sizeof(*targets.items))};
     const struct service *s;
     struct placement *p;
 
     record_exits(pass);
     SERVICES_FOREACH(s, c)
     {
-        if (s->job || !service_has_spec(s) || !service_active(c, s) ||
-            !place_coordinates(c, &s->id))
+        if (s->job || !service_has_spec(s) || !service_is_active(c, s) ||
+            !coordinator_is_self(c, &s->id))
             continue;
-        TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
-        check_slot(pass, s, p, &all);
+        TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
+        check_slot(pass, s, p, &targets);
     }
     slot_watch_sweep(&pass->c->healing.watches, pass->t->now_us);
-    for (uint32_t k = 0; k < all.count; k++)
-        heal_advance(pass, &all.items[k]);
+    for (uint32_t k = 0; k < targets.count; k++)
+        heal_advance(pass, &targets.items[k]);
 }

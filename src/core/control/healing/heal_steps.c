@@ -31,7 +31,7 @@ static void submit_command(struct control *c, struct turn *t, struct change *req
     in.payload = buf_bytes(&payload);
     command_change(c, t, &in);
     buf_deinit(&payload);
-    if (!draft_verdict(t->state, &request->id, mem, &verdict)) {
+    if (!draft_find_verdict(t->state, &request->id, mem, &verdict)) {
         refuse_step(ret, "this host accepts no commands now");
         return;
     }
@@ -42,18 +42,18 @@ static void submit_command(struct control *c, struct turn *t, struct change *req
 static void run_slot_step(struct control *c, struct turn *t, enum heal_action action,
                           const struct heal_row *problem, struct heal_try *ret, struct arena *mem)
 {
-    const struct catalog *all = &c->context.catalog;
-    const struct service *s = catalog_get(all, &problem->service);
+    const struct catalog *catalog = &c->context.catalog;
+    const struct service *s = catalog_get(catalog, &problem->service);
     struct slot slot;
     const struct placement *p =
-        s && slot_from(&slot, problem->slot) ? catalog_placement(s, &slot) : NULL;
+        s && slot_parse(&slot, problem->slot) ? catalog_placement(s, &slot) : NULL;
     struct buf text = {0};
 
     if (!p || !service_has_spec(s)) {
         refuse_step(ret, "it concerns no slot that has a host now");
         return;
     }
-    const struct service_spec *spec = service_spec(all, s);
+    const struct service_spec *spec = service_spec(catalog, s);
 
     slot_print(&text, &slot);
     struct change request = {
@@ -88,18 +88,18 @@ static void quarantine_host(struct control *c, struct turn *t, const struct heal
 
     (void)alert_row_get(t->state, key, &heal_rest_row_struct, &row, mem);
     uint32_t times = row.times < HEAL_DOUBLINGS_MAX ? row.times : HEAL_DOUBLINGS_MAX;
-    kith_time for_us = (kith_time)(HEAL_QUARANTINE_MS * KITH_MS) << times;
+    kith_time duration_us = (kith_time)(HEAL_QUARANTINE_MS * KITH_MS) << times;
 
-    row = (struct heal_rest_row){.until_ms = (t->wall_us + for_us) / KITH_MS,
+    row = (struct heal_rest_row){.until_ms = (t->wall_us + duration_us) / KITH_MS,
                                  .why = wire_text_clip(problem->text, HEAL_REST_ROW_WHY_MAX),
                                  .times = times + 1};
     /* The row lives twice as long as the quarantine, so that a host that fails again is quarantined longer. */
-    if (alert_row_put(t, key, &heal_rest_row_struct, &row, 2 * for_us) != 0) {
+    if (alert_row_put(t, key, &heal_rest_row_struct, &row, 2 * duration_us) != 0) {
         refuse_step(ret, "this host cannot store the change now");
         return;
     }
     quarantines_on_row(&c->context.quarantines, t->state, key);
-    duration_print(&duration, for_us);
+    duration_print(&duration, duration_us);
     ret->text = bytes_str(arena_printf(
         mem, "for %s it gets only new instances that no other host can run", buf_cstr(&duration)));
     buf_deinit(&duration);
@@ -136,12 +136,12 @@ static void activate_spare(struct control *c, struct turn *t, struct heal_try *r
 /* Runs the step in a helper program on this host, which reports its result when it exits. */
 static void start_local_step(struct turn *t, const struct heal_step *step,
                              const struct heal_row *problem, struct heal_try *ret,
-                             uint64_t *ret_number)
+                             uint64_t *ret_step_id)
 {
-    *ret_number = rng_u64(t->rng) | 1;
+    *ret_step_id = rng_u64(t->rng) | 1;
     ret->text = bytes_str("begun");
     effects_add(t->out, &(struct effect){.kind = EFFECT_REMEDIATE,
-                                         .mend = {.number = *ret_number,
+                                         .mend = {.number = *ret_step_id,
                                                   .hook = step->action == HEAL_ACTION_HOOK,
                                                   .flow = problem->flow,
                                                   .subject = problem->subject,
@@ -149,11 +149,11 @@ static void start_local_step(struct turn *t, const struct heal_step *step,
 }
 
 void heal_step_run(struct control *c, struct turn *t, const struct heal_step *step,
-                   const struct heal_row *problem, struct heal_try *ret, uint64_t *ret_number,
+                   const struct heal_row *problem, struct heal_try *ret, uint64_t *ret_step_id,
                    struct arena *mem)
 {
     *ret = (struct heal_try){.action = step->action, .at_ms = t->wall_us / KITH_MS};
-    *ret_number = 0;
+    *ret_step_id = 0;
     switch (step->action) {
     case HEAL_ACTION_RESTART:
     case HEAL_ACTION_MOVE:
@@ -168,7 +168,7 @@ void heal_step_run(struct control *c, struct turn *t, const struct heal_step *st
         return;
     case HEAL_ACTION_CLEAN:
     case HEAL_ACTION_HOOK:
-        start_local_step(t, step, problem, ret, ret_number);
+        start_local_step(t, step, problem, ret, ret_step_id);
         return;
     }
     refuse_step(ret, "this host runs an earlier version, which does not support this step");

@@ -22,7 +22,7 @@ static uint32_t budget_spent(const struct heal_pass *pass, const struct heal_flo
     uint32_t ret = 0;
 
     for (uint32_t i = 0; i < pass->rows_n; i++)
-        ret += heal_spent(flow, &pass->rows[i].row, pass->now_ms);
+        ret += heal_count_recent_steps(flow, &pass->rows[i].row, pass->now_ms);
     return ret;
 }
 
@@ -35,16 +35,16 @@ static void track_local_step(struct healing *h, uint64_t number, uint64_t heal)
     h->local_steps[0] = (struct local_step){number, heal};
 }
 
-void healing_remediated(struct control *c, struct turn *t, const struct event_remediated *e)
+void healing_on_step_done(struct control *c, struct turn *t, const struct event_remediated *e)
 {
     struct local_step *steps = c->healing.local_steps;
     struct arena mem = {0};
     uint32_t n, k = 0;
 
-    while (k < HEALING_LOCAL_MAX && steps[k].number != e->number)
+    while (k < HEALING_LOCAL_MAX && steps[k].step_id != e->number)
         k++;
-    struct heal *rows = heal_rows(t->state, &mem, &n);
-    struct heal *entry = k < HEALING_LOCAL_MAX ? heal_rows_find(rows, n, steps[k].heal) : NULL;
+    struct heal *rows = heal_rows_load(t->state, &mem, &n);
+    struct heal *entry = k < HEALING_LOCAL_MAX ? heal_rows_find(rows, n, steps[k].heal_id) : NULL;
 
     if (entry && entry->row.tries_n) {
         struct heal_try *tries = arena_array(&mem, entry->row.tries_n, sizeof(*tries));
@@ -83,19 +83,21 @@ static void run_steps(struct heal_pass *pass, struct heal *entry, const struct h
         heal_row_write(pass->t, entry);
 }
 
-void heal_advance(struct heal_pass *pass, const struct heal_target *p)
+void heal_advance(struct heal_pass *pass, const struct heal_target *target)
 {
-    struct heal *known = heal_rows_find(pass->rows, pass->rows_n, p->id), fresh = {.id = p->id};
+    struct heal *known = heal_rows_find(pass->rows, pass->rows_n, target->id),
+                fresh = {.id = target->id};
     struct heal *entry = known ? known : &fresh;
-    const struct heal_flow *flow = known && !known->row.over_ms
-                                       ? flows_named(&pass->c->healing.flows, known->row.flow)
-                                       : p->flow;
-    bool begins = p->flow && p->observed.health == HEAL_UNHEALTHY && (!known || known->row.over_ms);
+    const struct heal_flow *flow =
+        known && !known->row.over_ms ? flows_find_by_name(&pass->c->healing.flows, known->row.flow)
+                                     : target->flow;
+    bool begins =
+        target->flow && target->observed.health == HEAL_UNHEALTHY && (!known || known->row.over_ms);
 
     if (!flow || (!begins && (!known || known->row.over_ms)))
         return;
     if (begins) {
-        struct heal_row problem = p->problem;
+        struct heal_row problem = target->problem;
 
         problem.flow = entry->row.flow;
         problem.state = entry->row.state;
@@ -105,18 +107,18 @@ void heal_advance(struct heal_pass *pass, const struct heal_target *p)
         problem.tries_n = entry->row.tries_n;
         entry->row = problem;
         heal_begin(&entry->row, flow, pass->now_ms);
-    } else if (p->observed.health == HEAL_UNHEALTHY) {
-        entry->row.node = p->problem.node; /* the slot may have moved */
-        entry->row.text = p->problem.text;
+    } else if (target->observed.health == HEAL_UNHEALTHY) {
+        entry->row.node = target->problem.node; /* the slot may have moved */
+        entry->row.text = target->problem.text;
     }
-    run_steps(pass, entry, flow, &p->observed, begins);
+    run_steps(pass, entry, flow, &target->observed, begins);
 }
 
 /* Whether a user removed or disabled the workflow, or removed the alert's rule. Nothing else would close the row. */
 static bool is_obsolete(const struct heal_pass *pass, const struct heal *entry,
                         const struct alert *alerts, uint32_t alerts_n)
 {
-    const struct heal_flow *flow = flows_named(&pass->c->healing.flows, entry->row.flow);
+    const struct heal_flow *flow = flows_find_by_name(&pass->c->healing.flows, entry->row.flow);
     uint32_t i = 0;
 
     if (!flow || flow->off || flow->trouble != HEAL_TROUBLE_ALERT)
@@ -130,20 +132,20 @@ static bool is_obsolete(const struct heal_pass *pass, const struct heal *entry,
 static void close_unwanted(struct heal_pass *pass)
 {
     const struct catalog *c = &pass->c->context.catalog;
-    static const struct ulid cluster;
+    static const struct ulid zero_id;
     uint32_t alerts_n = 0;
     const struct alert *alerts =
-        pass->rows_n ? alert_rows(pass->t->state, &pass->mem, &alerts_n) : NULL;
+        pass->rows_n ? alert_rows_load(pass->t->state, &pass->mem, &alerts_n) : NULL;
 
     for (uint32_t k = 0; k < pass->rows_n; k++) {
         struct heal_row *row = &pass->rows[k].row;
         const struct service *s = catalog_get(c, &row->service);
         struct slot slot;
 
-        if (row->over_ms || !place_coordinates(c, s ? &s->id : &cluster))
+        if (row->over_ms || !coordinator_is_self(c, s ? &s->id : &zero_id))
             continue;
         bool wanted = ulid_is_zero(&row->service) ||
-                      (s && service_active(c, s) && slot_from(&slot, row->slot) &&
+                      (s && service_is_active(c, s) && slot_parse(&slot, row->slot) &&
                        service_wants_slot(c, s, &slot));
 
         if (wanted && !is_obsolete(pass, &pass->rows[k], alerts, alerts_n))
@@ -159,21 +161,21 @@ static void close_unwanted(struct heal_pass *pass)
 void healing_tick(struct control *c, struct turn *t)
 {
     struct healing *h = &c->healing;
-    const struct context *x = &c->context;
+    const struct context *ctx = &c->context;
 
-    if (t->now_us < h->next_us || x->leaving || x->halting ||
-        members_feature(x->catalog.members) < FEATURE_ALERTS)
+    if (t->now_us < h->next_pass_us || ctx->leaving || ctx->halting ||
+        members_feature_level(ctx->catalog.members) < FEATURE_ALERTS)
         return;
-    h->next_us = t->now_us + HEALING_INTERVAL;
-    if (!h->flows_known)
+    h->next_pass_us = t->now_us + HEALING_INTERVAL;
+    if (!h->flows_loaded)
         flows_load(&h->flows, t->state);
-    h->flows_known = true;
-    c->context.exits.on = h->flows.on;
-    if (!h->flows.on)
+    h->flows_loaded = true;
+    c->context.exits.enabled = h->flows.enabled;
+    if (!h->flows.enabled)
         return;
     struct heal_pass pass = {.c = c, .t = t, .now_ms = t->wall_us / KITH_MS};
 
-    pass.rows = heal_rows(t->state, &pass.mem, &pass.rows_n);
+    pass.rows = heal_rows_load(t->state, &pass.mem, &pass.rows_n);
     reachability_tick(&h->reachability, &c->locals, &c->context, t);
     heal_slots(&pass);
     heal_hosts(&pass);
@@ -198,21 +200,21 @@ static void journal_heal(struct turn *t, const struct row *row)
 
     if (heal_row_decode(&heal, row->value, &mem, &err) == 0 && heal.state <= HEAL_STATE_HELD) {
         const struct heal_try *last = heal.tries_n ? &heal.tries[heal.tries_n - 1] : NULL;
-        bool acted = last && last->at_ms >= heal.since_ms;
-        int64_t at_ms = heal.over_ms ? heal.over_ms : acted ? last->at_ms : heal.since_ms;
+        bool has_step = last && last->at_ms >= heal.since_ms;
+        int64_t at_ms = heal.over_ms ? heal.over_ms : has_step ? last->at_ms : heal.since_ms;
 
         if (now_ms - at_ms < RECENT_MS || heal.state == HEAL_STATE_FAILED)
             journal_add(t->journal, now_ms, names[heal.state], heal.subject,
                         BYTES_FMT ": " BYTES_FMT, BYTES_ARG(heal.flow),
-                        BYTES_ARG(acted ? last->text : heal.text));
+                        BYTES_ARG(has_step ? last->text : heal.text));
     }
     arena_deinit(&mem);
 }
 
-void healing_row(struct control *c, struct turn *t, const struct row *row)
+void healing_on_row(struct control *c, struct turn *t, const struct row *row)
 {
     if (bytes_equal_str(row->key, HEAL_KEY_FLOWS))
-        c->healing.flows_known = false;
+        c->healing.flows_loaded = false;
     else if (bytes_starts(row->key, bytes_str(HEAL_PREFIX)) && !(row->flags & ROW_TOMBSTONE))
         journal_heal(t, row);
     else

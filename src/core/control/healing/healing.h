@@ -24,24 +24,24 @@ struct control;
 
 /* A local step in progress (heal_steps.h). */
 struct local_step {
-    uint64_t number; /* 0: none */
-    uint64_t heal;   /* id of its remediation row */
+    uint64_t step_id; /* 0: none */
+    uint64_t heal_id; /* id of its remediation row */
 };
 #define HEALING_LOCAL_MAX 8u
 
 struct healing { /* valid and empty when zeroed */
     struct flow_set flows;
-    bool flows_known;
+    bool flows_loaded;
     struct slot_watches watches;
     struct reachability reachability;
     struct local_step local_steps[HEALING_LOCAL_MAX];
-    kith_time next_us;
+    kith_time next_pass_us;
 };
 
 void healing_deinit(struct healing *h);
 /* A row of the table of alerts changed. */
-void healing_row(struct control *c, struct turn *t, const struct row *row);
-void healing_remediated(struct control *c, struct turn *t, const struct event_remediated *e);
+void healing_on_row(struct control *c, struct turn *t, const struct row *row);
+void healing_on_step_done(struct control *c, struct turn *t, const struct event_remediated *e);
 /* Call about once a second. */
 void healing_tick(struct control *c, struct turn *t);
 

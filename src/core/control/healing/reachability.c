@@ -39,7 +39,7 @@ static const struct instance *pick_instance(const struct catalog *c, const struc
     const struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (i->ports_n && instance_healthy(c, i))
+        if (i->ports_n && instance_is_healthy(c, i))
             return i;
     }
     return NULL;
@@ -49,10 +49,10 @@ static const struct instance *pick_instance(const struct catalog *c, const struc
 static const struct service *next_dependency(const struct catalog *c,
                                              const struct service_spec *spec, uint32_t *cursor)
 {
-    uint32_t all = spec->needs_n + spec->wants_n;
+    uint32_t total = spec->needs_n + spec->wants_n;
 
-    for (uint32_t k = 0; k < all; k++) {
-        uint32_t at = (*cursor)++ % all;
+    for (uint32_t k = 0; k < total; k++) {
+        uint32_t at = (*cursor)++ % total;
         const struct service *s =
             catalog_find(c, at < spec->needs_n ? spec->needs[at] : spec->wants[at - spec->needs_n]);
 
@@ -76,9 +76,9 @@ static void send_probe(struct dependency_probe *probe, const struct context *c, 
     const struct instance_row *row = instance_decode(pick_instance(&c->catalog, s), &mem);
 
     probe->target = s->id;
-    probe->number = rng_u64(t->rng) | 1;
+    probe->check_number = rng_u64(t->rng) | 1;
     effects_add(t->out, &(struct effect){.kind = EFFECT_CHECK,
-                                         .check = {.number = probe->number,
+                                         .check = {.number = probe->check_number,
                                                    .kind = CHECK_KIND_TCP,
                                                    .addr = row->addr,
                                                    .port = row->ports[0].port,
@@ -109,18 +109,18 @@ void reachability_tick(struct reachability *r, struct locals *locals, struct con
     r->count = kept;
 }
 
-bool reachability_checked(struct reachability *r, struct locals *locals, struct context *c,
-                          struct turn *t, const struct event_checked *e)
+bool reachability_on_check_result(struct reachability *r, struct locals *locals, struct context *c,
+                                  struct turn *t, const struct event_checked *e)
 {
     struct dependency_probe *probe = r->items;
 
-    while (probe < r->items + r->count && probe->number != e->number)
+    while (probe < r->items + r->count && probe->check_number != e->number)
         probe++;
     if (probe == r->items + r->count || !ulid_is_zero(&e->instance))
         return false;
     struct local *i = local_find(locals, &probe->instance);
 
-    probe->number = 0;
+    probe->check_number = 0;
     probe->fails = e->ok ? 0 : probe->fails + 1;
     if (i && probe->fails >= FAILURE_THRESHOLD)
         set_unreached(c, t, i, &probe->target);

@@ -13,7 +13,7 @@
 
 struct dependency_probe {
     struct ulid instance, target; /* `target` is the service probed last */
-    uint64_t number;              /* of the outstanding probe; 0: none */
+    uint64_t check_number;        /* of the outstanding probe; 0: none */
     uint32_t cursor, fails;       /* round-robin index; consecutive failures of `target` */
     kith_time next_us;
 };
@@ -27,7 +27,7 @@ struct reachability { /* valid and empty when zeroed */
 void reachability_tick(struct reachability *r, struct locals *locals, struct context *c,
                        struct turn *t);
 /* Handles a check result. Returns false if it belongs to none of these probes. */
-bool reachability_checked(struct reachability *r, struct locals *locals, struct context *c,
-                          struct turn *t, const struct event_checked *e);
+bool reachability_on_check_result(struct reachability *r, struct locals *locals, struct context *c,
+                                  struct turn *t, const struct event_checked *e);
 
 #endif

@@ -56,7 +56,7 @@ static void count_exits(struct slot_watch *w, const struct slot_sample *sample, 
     w->reported_exits = sample->exits;
 }
 
-void slot_watch_exited(struct slot_watches *w, const struct slot_sample *sample, kith_time now_us)
+void slot_watch_on_exit(struct slot_watches *w, const struct slot_sample *sample, kith_time now_us)
 {
     struct slot_watch *watch = find_watch(w, &sample->service, &sample->slot);
 
@@ -73,7 +73,7 @@ void slot_watch_exited(struct slot_watches *w, const struct slot_sample *sample,
         watch->last_exit_us = now_us;
     }
     watch->healthy_us = 0;
-    watch->seen = true;
+    watch->sampled = true;
 }
 
 static void track_since(kith_time *since_us, bool condition, kith_time now_us)
@@ -98,7 +98,7 @@ static void update_failing(struct slot_watch *watch, const struct slot_sample *s
         sample->state == INSTANCE_STATE_PENDING || sample->state == INSTANCE_STATE_STARTING;
     bool trouble = watch->failing_us || watch->restarting_us || watch->exits || sample->exits ||
                    sample->failed;
-    bool restarting = starts && !sample->slow && !is_failing(sample) && trouble;
+    bool restarting = starts && !sample->stateful && !is_failing(sample) && trouble;
 
     track_since(&watch->restarting_us, restarting, now_us);
     if (!restarting)
@@ -124,11 +124,11 @@ const struct slot_watch *slot_watch_update(struct slot_watches *w, const struct 
 
     track_since(&watch->unhealthy_us, !settled, now_us);
     if (sample->state != INSTANCE_STATE_RUNNING ||
-        (watch->healthy_us && now_us - watch->healthy_us >= SLOT_WATCH_CALM))
+        (watch->healthy_us && now_us - watch->healthy_us >= SLOT_WATCH_FAIL_RESET))
         update_failing(watch, sample, now_us);
     if (sample->blocked)
         watch->blocked_until_us = now_us + SLOT_WATCH_GRACE;
-    watch->seen = true;
+    watch->sampled = true;
     return watch;
 }
 
@@ -144,12 +144,12 @@ void slot_watch_sweep(struct slot_watches *w, kith_time now_us)
         /* The slot may have no host now. */
         bool exited_recently = watch->exits && now_us - watch->last_exit_us <= SLOT_WATCH_WINDOW;
 
-        if ((watch->seen || exited_recently) && !recovered)
+        if ((watch->sampled || exited_recently) && !recovered)
             w->items[kept++] = *watch;
     }
     w->count = kept;
     for (uint32_t i = 0; i < kept; i++)
-        w->items[i].seen = false;
+        w->items[i].sampled = false;
 }
 
 bool slot_watch_is_healthy(const struct slot_watch *w, kith_time now_us)
@@ -158,13 +158,13 @@ bool slot_watch_is_healthy(const struct slot_watch *w, kith_time now_us)
            (w->exits < SLOT_WATCH_EXITS || now_us - w->last_exit_us >= SLOT_WATCH_SETTLE);
 }
 
-bool slot_watch_crashes(const struct slot_watch *w)
+bool slot_watch_is_crash_looping(const struct slot_watch *w)
 {
     return w->exits >= SLOT_WATCH_EXITS && w->unhealthy_us;
 }
 
-bool slot_watch_hangs(const struct slot_watch *w, kith_time for_us, kith_time now_us)
+bool slot_watch_is_hung(const struct slot_watch *w, kith_time timeout_us, kith_time now_us)
 {
     return w->restarting_us ? now_us - w->restarting_us >= SLOT_WATCH_START
-                            : w->failing_us && now_us - w->failing_us >= for_us;
+                            : w->failing_us && now_us - w->failing_us >= timeout_us;
 }

@@ -17,7 +17,7 @@
 #define SLOT_WATCH_WINDOW     (5 * KITH_MIN)
 #define SLOT_WATCH_HUNG_AFTER (20 * KITH_SEC)
 #define SLOT_WATCH_SETTLE     (10 * KITH_SEC) /* a shorter healthy period is not a recovery */
-#define SLOT_WATCH_CALM       (5 * KITH_SEC) /* healthy for this long ends a run of failed checks */
+#define SLOT_WATCH_FAIL_RESET (5 * KITH_SEC) /* healthy for this long ends a run of failed checks */
 #define SLOT_WATCH_START      (5 * KITH_MIN) /* start timeout after an earlier problem */
 #define SLOT_WATCH_GRACE                                                                           \
     (15 * KITH_SEC) /* time for a slot to recover unaided after its dependency has */
@@ -34,7 +34,7 @@ struct slot_sample { /* a slot's current state, from the rows */
     bool healthy;     /* healthy, and up for long enough */
     bool partitioned; /* its host cannot reach one of its dependencies */
     bool blocked;     /* it waits for a dependency, or a dependency is unhealthy */
-    bool slow;        /* its recovery at start may take any time */
+    bool stateful;    /* its recovery at start may take any time */
 };
 
 struct slot_watch {
@@ -47,7 +47,7 @@ struct slot_watch {
     kith_time restarting_us;    /* starting after an earlier problem since then; otherwise 0 */
     kith_time healthy_us;       /* healthy since then; otherwise 0 */
     kith_time blocked_until_us; /* a dependency is unhealthy, or was recently */
-    bool seen;
+    bool sampled;
 };
 
 struct slot_watches { /* valid and empty when zeroed */
@@ -67,11 +67,11 @@ const struct slot_watch *slot_watch_update(struct slot_watches *w, const struct 
 void slot_watch_sweep(struct slot_watches *w, kith_time now_us);
 
 /* Records an unexpected exit, which the next sample might no longer show. */
-void slot_watch_exited(struct slot_watches *w, const struct slot_sample *sample, kith_time now_us);
+void slot_watch_on_exit(struct slot_watches *w, const struct slot_sample *sample, kith_time now_us);
 
 /* A slot in a crash loop counts as healthy only SLOT_WATCH_SETTLE after its last exit. */
 bool slot_watch_is_healthy(const struct slot_watch *w, kith_time now_us);
-bool slot_watch_crashes(const struct slot_watch *w);
-bool slot_watch_hangs(const struct slot_watch *w, kith_time for_us, kith_time now_us);
+bool slot_watch_is_crash_looping(const struct slot_watch *w);
+bool slot_watch_is_hung(const struct slot_watch *w, kith_time timeout_us, kith_time now_us);
 
 #endif

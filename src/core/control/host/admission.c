@@ -4,19 +4,19 @@
 #include "core/control/placement/devices.h"
 #include "core/control/services/affinity.h"
 
-bool admission_counts(const struct local *i, const struct local *except)
+bool admission_is_reserving(const struct local *i, const struct local *except)
 {
     return i != except && i->spec && (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING);
 }
 
-struct resources admission_used(const struct locals *locals, const struct local *except)
+struct resources admission_sum_reserved(const struct locals *locals, const struct local *except)
 {
     struct resources used = {0};
     struct local *i;
 
     TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
     {
-        if (!admission_counts(i, except))
+        if (!admission_is_reserving(i, except))
             continue;
         used.cpu_millis += i->spec->resources.cpu_millis;
         used.memory_bytes += i->spec->resources.memory_bytes;
@@ -36,17 +36,17 @@ bool admission_assign_devices(const struct locals *locals, const struct context 
         i->devices = 0;
         return true;
     }
-    struct leftover left = devices_of(&kinds, &c->capacity);
-    struct device_demand demand = devices_wanted(&kinds, want);
+    struct free_resources left = devices_from_capacity(&kinds, &c->capacity);
+    struct device_demand demand = devices_make_demand(&kinds, want);
 
     TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
     {
-        struct device_demand theirs;
+        struct device_demand other_demand;
 
-        if (!admission_counts(other, i) || !other->devices)
+        if (!admission_is_reserving(other, i) || !other->devices)
             continue;
-        theirs = devices_wanted(&kinds, &other->spec->resources);
-        devices_reserve(&left, &theirs, other->devices);
+        other_demand = devices_make_demand(&kinds, &other->spec->resources);
+        devices_reserve(&left, &other_demand, other->devices);
     }
     i->devices = devices_choose(&left, &demand);
     if (i->devices)
@@ -76,8 +76,8 @@ bool admission_affinity_ok(const struct locals *locals, const struct context *c,
 
     TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
     {
-        if (!admission_counts(other, i) ||
-            !affinity_clash(&c->catalog, spec, current_spec(&c->catalog, other)))
+        if (!admission_is_reserving(other, i) ||
+            !affinity_has_conflict(&c->catalog, spec, current_spec(&c->catalog, other)))
             continue;
         local_set_reason(i, BYTES_FMT " is here, and place.not_with keeps the two apart",
                          BYTES_ARG(other->spec->name));
@@ -88,7 +88,7 @@ bool admission_affinity_ok(const struct locals *locals, const struct context *c,
 
 bool admission_admit(const struct locals *locals, const struct context *c, struct local *i)
 {
-    const struct resources used = admission_used(locals, i), *want = &i->spec->resources;
+    const struct resources used = admission_sum_reserved(locals, i), *want = &i->spec->resources;
     const struct {
         const char *what;
         uint64_t want, used, limit;

@@ -9,8 +9,8 @@
 struct context;
 
 /* Whether the instance reserves resources on this host. False for `except`. */
-bool admission_counts(const struct local *i, const struct local *except);
-struct resources admission_used(const struct locals *locals, const struct local *except);
+bool admission_is_reserving(const struct local *i, const struct local *except);
+struct resources admission_sum_reserved(const struct locals *locals, const struct local *except);
 
 /* Whether anti-affinity (place.not_with) allows the instance here. Priority does not override this. */
 bool admission_affinity_ok(const struct locals *locals, const struct context *c, struct local *i);

@@ -61,10 +61,10 @@ static void adopt_exited(struct locals *locals, struct context *c, struct turn *
                          const struct found_instance *found)
 {
     i->phase = i->state == INSTANCE_STATE_STOPPING ? PHASE_ENDING : PHASE_UP;
-    lifecycle_exited(locals, c, t, i,
-                     &(struct event_exited){.exit_status = found->exit_status,
-                                            .ran_out = found->ran_out,
-                                            .lapsed = found->lapsed});
+    lifecycle_on_exited(locals, c, t, i,
+                        &(struct event_exited){.exit_status = found->exit_status,
+                                               .ran_out = found->ran_out,
+                                               .lapsed = found->lapsed});
 }
 
 static void adopt_missing(struct locals *locals, struct context *c, struct turn *t, struct local *i)
@@ -96,7 +96,7 @@ static void adopt_instance(struct locals *locals, struct context *c, struct turn
     bool given_up = row->given_up;
 
     local_load(i, row, t->state);
-    app_token_recall(c, i);
+    app_token_restore(c, i);
     /* A claim on this job run from before the restart may still be granted. Keep the record, which alone can report
      * that. */
     if (i->run_ms && !i->started_ms)
@@ -121,8 +121,8 @@ static void drop_orphan(struct turn *t, const struct found_instance *found)
         lifecycle_clean(t, &found->instance);
 }
 
-void adopt_disown(const struct locals *locals, struct context *c, struct turn *t,
-                  const struct row *row)
+void adopt_delete_stale_row(const struct locals *locals, struct context *c, struct turn *t,
+                            const struct row *row)
 {
     const struct instance *i =
         (row->flags & ROW_TOMBSTONE) || !bytes_starts(row->key, ulid_bytes(&c->self))
@@ -141,10 +141,10 @@ void adopt_instances(struct locals *locals, struct context *c, struct turn *t,
 
     for (uint32_t k = 0; k < start->found_n; k++) {
         const struct found_instance *found = &start->found[k];
-        const struct instance *held = catalog_instance(&c->catalog, &c->self, &found->instance);
+        const struct instance *stored = catalog_instance(&c->catalog, &c->self, &found->instance);
 
-        if (!held || !has_start_intent(start, &found->instance) ||
-            !version_spec(t->state, &held->service->id, instance_spec(held), &t->out->mem))
+        if (!stored || !has_start_intent(start, &found->instance) ||
+            !version_spec(t->state, &stored->service->id, instance_spec(stored), &t->out->mem))
             drop_orphan(t, found);
     }
     row = state_first(t->state, TABLE_ID_INSTANCE, self);

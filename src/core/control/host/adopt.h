@@ -18,7 +18,7 @@ void adopt_instances(struct locals *locals, struct context *c, struct turn *t,
                      const struct event_start *start);
 /* Call when a row of table instance has changed. Deletes a row of this host that has no local instance: the host
  * dropped the row when the cluster forgot the host, and other hosts have sent it back. */
-void adopt_disown(const struct locals *locals, struct context *c, struct turn *t,
-                  const struct row *row);
+void adopt_delete_stale_row(const struct locals *locals, struct context *c, struct turn *t,
+                            const struct row *row);
 
 #endif

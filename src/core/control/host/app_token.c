@@ -7,7 +7,7 @@ struct token_key { /* only bytes, so there is no padding */
     struct key32 hash;
 };
 
-void app_token_start(struct context *c, const struct event_start *start)
+void app_token_init_key(struct context *c, const struct event_start *start)
 {
     keys_mac(&c->token_key, bytes_of(start->sign_secret, sizeof(start->sign_secret)),
              "kith instance tokens", ulid_bytes(&start->node));
@@ -30,7 +30,7 @@ static void write_token(const struct context *c, struct turn *t, const struct lo
                             .name = roles[0],
                             .roles = roles,
                             .roles_n = bytes_equal(roles[0], roles[1]) ? 1 : 2,
-                            .made_ms = i->token_ms};
+                            .made_ms = i->token_created_ms};
 
     token_row_encode(&value, &row);
     (void)state_put(t->state, TABLE_ID_APP_TOKEN, key, buf_bytes(&value), /* major= */ 0,
@@ -41,7 +41,7 @@ static void write_token(const struct context *c, struct turn *t, const struct lo
 
 static struct token_key key_of(const struct context *c, const struct local *i)
 {
-    struct bearer_secret secret = bearer_of_instance(&c->token_key, &i->id, i->token_ms);
+    struct bearer_secret secret = bearer_derive_secret(&c->token_key, &i->id, i->token_created_ms);
     struct token_key key = {c->self, bearer_hash(&secret)};
 
     keys_wipe(&secret, sizeof(secret));
@@ -50,7 +50,7 @@ static struct token_key key_of(const struct context *c, const struct local *i)
 
 static void revoke_own_token(const struct context *c, struct turn *t, const struct local *i)
 {
-    if (!i->token_ms)
+    if (!i->token_created_ms)
         return;
     struct token_key key = key_of(c, i);
 
@@ -62,23 +62,23 @@ void app_token_renew(const struct context *c, struct turn *t, struct local *i)
     int64_t now_ms = t->wall_us / KITH_MS;
 
     revoke_own_token(c, t, i);
-    if (spec_uses(i->spec, "token"))
-        i->token_ms = now_ms > i->token_ms ? now_ms : i->token_ms + 1;
+    if (spec_uses_variable(i->spec, "token"))
+        i->token_created_ms = now_ms > i->token_created_ms ? now_ms : i->token_created_ms + 1;
 }
 
-void app_token_recall(const struct context *c, struct local *i)
+void app_token_restore(const struct context *c, struct local *i)
 {
     const struct rolebook_entry *e =
         rolebook_find_accessor(&c->rolebook, bytes_str(ulid_text(&i->id).s));
 
-    i->token_ms = e ? e->token.made_ms : 0;
+    i->token_created_ms = e ? e->token.made_ms : 0;
 }
 
 void app_token_sync(const struct context *c, struct turn *t, const struct local *i)
 {
     if (i->phase == PHASE_IDLE)
         revoke_own_token(c, t, i);
-    if (i->phase != PHASE_STARTING || !i->spec || !spec_uses(i->spec, "token"))
+    if (i->phase != PHASE_STARTING || !i->spec || !spec_uses_variable(i->spec, "token"))
         return;
     struct token_key key = key_of(c, i);
 
@@ -105,7 +105,7 @@ static bool has_process(const struct locals *locals, const struct row *row)
     int64_t made_ms;
     const struct local *i = app_token_read(row, &id, &made_ms) ? local_find(locals, &id) : NULL;
 
-    return i && i->phase != PHASE_IDLE && i->token_ms == made_ms;
+    return i && i->phase != PHASE_IDLE && i->token_created_ms == made_ms;
 }
 
 void app_token_sweep(const struct locals *locals, const struct context *c, struct turn *t)

@@ -8,11 +8,11 @@
  */
 #include "core/control/host/local.h"
 
-void app_token_start(struct context *c, const struct event_start *start);
+void app_token_init_key(struct context *c, const struct event_start *start);
 /* Revokes the previous token and picks the time of the next. Call before a process starts. */
 void app_token_renew(const struct context *c, struct turn *t, struct local *i);
 /* Recovers the token's time for an instance adopted from the previous daemon. */
-void app_token_recall(const struct context *c, struct local *i);
+void app_token_restore(const struct context *c, struct local *i);
 /* Call when the phase may have changed. Writes the token's row while starting, and deletes it when idle. */
 void app_token_sync(const struct context *c, struct turn *t, const struct local *i);
 /* Decodes the instance and creation time from a row of table app_token. Returns false if the row is invalid. */

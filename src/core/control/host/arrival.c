@@ -28,8 +28,8 @@ static void report_progress(struct context *c, struct turn *t, const struct arri
     const struct service *s = catalog_get(&c->catalog, &a->service);
     const struct service_spec *spec = service_spec(&c->catalog, s);
 
-    data_dirs_arrive(c, t, spec ? spec_data_dir(spec) : s->row.name, &a->slot, &a->data,
-                     bytes_str(note));
+    data_dirs_report_transfer(c, t, spec ? spec_data_dir(spec) : s->row.name, &a->slot, &a->data,
+                              bytes_str(note));
 }
 
 /* Asks the source to stop the instance (END), hand the slot over (GIVE), or resume the instance (GO_ON). */
@@ -62,31 +62,31 @@ static void start_pass(struct context *c, struct turn *t, struct arrival *a, enu
     struct buf slot = {0};
 
     slot_print(&slot, &a->slot);
-    a->number = ++c->transfers;
-    effects_add(
-        t->out,
-        &(struct effect){
-            .kind = EFFECT_MOVE_DATA,
-            .move_data = {.number = a->number,
-                          .pass = pass,
-                          .cluster = t->post->cluster,
-                          .service = arena_bytes(&t->out->mem, spec_data_dir(spec)),
-                          .slot = arena_bytes(&t->out->mem, buf_bytes(&slot)),
-                          /* A container has its own user ids. */
-                          .user = spec->container.image.len ? bytes_str("root")
-                                                            : own_users_text(spec, &t->out->mem),
-                          .from = a->source,
-                          .uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0},
-                          .numeric_ids = spec->container.image.len &&
-                                         members_feature(c->catalog.members) >= FEATURE_STORAGE,
-                          .data = a->data}});
+    a->pass_id = ++c->last_transfer_id;
+    effects_add(t->out,
+                &(struct effect){
+                    .kind = EFFECT_MOVE_DATA,
+                    .move_data = {
+                        .number = a->pass_id,
+                        .pass = pass,
+                        .cluster = t->post->cluster,
+                        .service = arena_bytes(&t->out->mem, spec_data_dir(spec)),
+                        .slot = arena_bytes(&t->out->mem, buf_bytes(&slot)),
+                        /* A container has its own user ids. */
+                        .user = spec->container.image.len ? bytes_str("root")
+                                                          : own_users_format(spec, &t->out->mem),
+                        .from = a->source,
+                        .uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0},
+                        .numeric_ids = spec->container.image.len &&
+                                       members_feature_level(c->catalog.members) >= FEATURE_STORAGE,
+                        .data = a->data}});
     buf_deinit(&slot);
 }
 
 static void restart_move(struct arrival *a, kith_time at_us)
 {
     a->step = ARRIVAL_PROBE;
-    a->number = 0;
+    a->pass_id = 0;
     a->passes = 0;
     a->next_us = at_us;
 }
@@ -119,7 +119,7 @@ static const struct service_spec *spec_of(const struct context *c, const struct 
  * mount them. */
 static bool awaits_volumes(const struct context *c, const struct arrival *a)
 {
-    const struct volume *anchor = volumes_anchor(&c->catalog, spec_of(c, a));
+    const struct volume *anchor = volumes_find_anchor(&c->catalog, spec_of(c, a));
 
     return anchor && !ulid_equal(&anchor->home, &c->self);
 }
@@ -131,11 +131,11 @@ static void run_step(struct context *c, struct turn *t, struct arrival *a)
     switch (a->step) {
     case ARRIVAL_PROBE:
         a->next_us = KITH_NEVER;
-        a->number = preflight_start(c, t, spec_of(c, a));
+        a->pass_id = preflight_start(c, t, spec_of(c, a));
         break;
     case ARRIVAL_LIVE:
         a->next_us = KITH_NEVER;
-        if (!a->number) {
+        if (!a->pass_id) {
             report_progress(c, t, a, "the data is being transferred");
             start_pass(c, t, a, DATA_PASS_LIVE);
         }
@@ -149,7 +149,7 @@ static void run_step(struct context *c, struct turn *t, struct arrival *a)
         break;
     case ARRIVAL_GIVE:
         a->next_us = t->now_us + ARRIVAL_POLL;
-        a->may_be_given = true;
+        a->maybe_handed_over = true;
         send_handover_step(c, t, a, HAND_STEP_GIVE);
         break;
     }
@@ -158,15 +158,15 @@ static void run_step(struct context *c, struct turn *t, struct arrival *a)
 /* ---- finding new moves ---- */
 
 /* Whether the slot must move to this host with its data, and can do so now. */
-static bool is_coming(const struct context *c, const struct placement *p)
+static bool is_moving_here(const struct context *c, const struct placement *p)
 {
     if (!ulid_equal(&p->row.to, &c->self) || ulid_equal(&p->row.node, &c->self))
         return false;
     const struct service *s = catalog_get(&c->catalog, &p->service);
 
     return s && s->known && (s->job || !ulid_is_zero(&p->row.node)) && !c->leaving && !c->halting &&
-           service_active(&c->catalog, s) && hold_tracks_data(service_spec(&c->catalog, s)) &&
-           !hold_volume(&c->catalog, p);
+           service_is_active(&c->catalog, s) && hold_tracks_data(service_spec(&c->catalog, s)) &&
+           !hold_find_volume(&c->catalog, p);
 }
 
 static struct arrival *find_arrival(const struct arrivals *all, const struct placement *p)
@@ -185,19 +185,19 @@ static void add_new_arrivals(struct arrivals *all, struct context *c, struct tur
     struct placement *p;
 
     TREE_FOREACH (p, here_tree, &c->catalog.here) {
-        if (!is_coming(c, p)) /* a cheap test first, since this runs on every change */
+        if (!is_moving_here(c, p)) /* a cheap test first, since this runs on every change */
             continue;
-        struct data_location holding = hold_locate(&c->catalog, p);
+        struct data_location location = hold_locate(&c->catalog, p);
 
         bool job = catalog_get(&c->catalog, &p->service)->job;
 
-        if (job ? ulid_is_zero(&holding.lineage) : !ulid_equal(&holding.node, &p->row.node))
+        if (job ? ulid_is_zero(&location.lineage) : !ulid_equal(&location.node, &p->row.node))
             continue;
         struct arrival *a = find_arrival(all, p);
 
         if (a && !a->abandoned)
             continue;
-        bool may_be_given = a && a->may_be_given;
+        bool maybe_handed_over = a && a->maybe_handed_over;
 
         if (!a) {
             all->items = mem_grow(all->items, all->count + 1, sizeof(*all->items));
@@ -205,14 +205,14 @@ static void add_new_arrivals(struct arrivals *all, struct context *c, struct tur
         }
         *a = (struct arrival){
             .service = p->service,
-            .source = holding.node,
+            .source = location.node,
             .job = job,
             .slot = p->slot,
-            .instance = job ? holding.lineage : p->row.instance,
+            .instance = job ? location.lineage : p->row.instance,
             .successor = turn_ulid(t),
-            .data = ulid_is_zero(&holding.lineage) ? p->row.instance : holding.lineage,
+            .data = ulid_is_zero(&location.lineage) ? p->row.instance : location.lineage,
             .backoff_us = ARRIVAL_BACKOFF,
-            .may_be_given = may_be_given,
+            .maybe_handed_over = maybe_handed_over,
         };
     }
 }
@@ -220,25 +220,26 @@ static void add_new_arrivals(struct arrivals *all, struct context *c, struct tur
 /* ---- leftover copies ---- */
 
 /* Whether no instance can start from the local copy any more. */
-static bool is_useless(const struct context *c, const struct placement *p)
+static bool is_copy_obsolete(const struct context *c, const struct placement *p)
 {
     const struct instance *successor = p ? catalog_placed_instance(&c->catalog, p) : NULL;
-    struct data_location holding = hold_locate(&c->catalog, p);
+    struct data_location location = hold_locate(&c->catalog, p);
 
     if (!p)
         return true; /* its service is gone */
-    return !ulid_equal(&holding.node, &c->self) && !ulid_equal(&p->row.node, &c->self) &&
-           (ulid_is_zero(&p->row.node) || (successor && instance_healthy(&c->catalog, successor)));
+    return !ulid_equal(&location.node, &c->self) && !ulid_equal(&p->row.node, &c->self) &&
+           (ulid_is_zero(&p->row.node) ||
+            (successor && instance_is_healthy(&c->catalog, successor)));
 }
 
-static const struct placement *placement_by_text(const struct context *c, struct bytes service,
-                                                 struct bytes slot)
+static const struct placement *find_placement(const struct context *c, struct bytes service,
+                                              struct bytes slot)
 {
     const struct service *s = catalog_find(&c->catalog, service);
     struct placement *p, *ret = NULL;
     struct buf text = {0};
 
-    TREE_FOREACH_FROM(p, placement_tree, s ? service_placements(s) : NULL)
+    TREE_FOREACH_FROM(p, placement_tree, s ? service_first_placement(s) : NULL)
     {
         buf_reset(&text);
         slot_print(&text, &p->slot);
@@ -254,7 +255,7 @@ static void collect_leftovers(struct arrivals *all, struct context *c, struct tu
 {
     struct ulid *found;
     struct arena mem = {0};
-    uint32_t count = data_dirs_arriving(c, t, &found, &mem);
+    uint32_t count = data_dirs_list_arriving(c, t, &found, &mem);
 
     all->scanned = true;
     for (uint32_t k = 0; k < count; k++) {
@@ -262,7 +263,7 @@ static void collect_leftovers(struct arrivals *all, struct context *c, struct tu
 
         if (!data_dirs_read(c, t, &found[k], &row, &mem))
             continue;
-        const struct placement *p = placement_by_text(c, row.service, row.slot);
+        const struct placement *p = find_placement(c, row.service, row.slot);
 
         if (!p) {
             data_dirs_cancel_arrival(c, t, &found[k]);
@@ -274,7 +275,7 @@ static void collect_leftovers(struct arrivals *all, struct context *c, struct tu
                              .slot = p->slot,
                              .data = found[k],
                              .job = catalog_get(&c->catalog, &p->service)->job,
-                             .may_be_given = true,
+                             .maybe_handed_over = true,
                              .abandoned = true};
     }
     arena_deinit(&mem);
@@ -288,10 +289,10 @@ static bool abandon_move(struct context *c, struct turn *t, struct arrival *a,
 
     if (p && ulid_equal(&p->row.node, &c->self) && ulid_equal(&p->row.instance, &a->successor))
         return false;
-    struct data_location holding = hold_locate(&c->catalog, p);
+    struct data_location location = hold_locate(&c->catalog, p);
 
-    if (a->job && ulid_equal(&holding.node, &c->self) && spec_of(c, a)) {
-        data_dirs_arrived(c, t, spec_data_dir(spec_of(c, a)), &a->slot, &a->data);
+    if (a->job && ulid_equal(&location.node, &c->self) && spec_of(c, a)) {
+        data_dirs_finish_arrival(c, t, spec_data_dir(spec_of(c, a)), &a->slot, &a->data);
         return false;
     }
     if (a->step > ARRIVAL_LIVE)
@@ -305,8 +306,8 @@ static bool abandon_move(struct context *c, struct turn *t, struct arrival *a,
 
 /* Asks the source whether it still has the slot. Returns when to ask again. A slot without an instance has no host
  * to ask. */
-static kith_time ask_whether_given(struct context *c, struct turn *t, struct arrival *a,
-                                   const struct placement *p)
+static kith_time query_handover(struct context *c, struct turn *t, struct arrival *a,
+                                const struct placement *p)
 {
     struct ulid holder = hold_locate(&c->catalog, p).node;
 
@@ -326,8 +327,8 @@ static void remove_arrival(struct arrivals *all, uint32_t k)
     all->items[k] = all->items[--all->count];
 }
 
-kith_time arrivals_settle(struct arrivals *all, const struct locals *locals, struct context *c,
-                          struct turn *t)
+kith_time arrivals_reconcile(struct arrivals *all, const struct locals *locals, struct context *c,
+                             struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
 
@@ -339,16 +340,17 @@ kith_time arrivals_settle(struct arrivals *all, const struct locals *locals, str
         const struct placement *p = placement_of(c, a);
 
         if (!a->abandoned &&
-            (!p || !is_coming(c, p) || (!a->job && !ulid_equal(&p->row.instance, &a->instance))) &&
+            (!p || !is_moving_here(c, p) ||
+             (!a->job && !ulid_equal(&p->row.instance, &a->instance))) &&
             !abandon_move(c, t, a, p)) {
             remove_arrival(all, k);
             continue;
         }
         if (a->abandoned) {
-            if (!is_useless(c, p) || data_dirs_are_used(locals, &a->service, &a->slot))
+            if (!is_copy_obsolete(c, p) || data_dirs_are_used(locals, &a->service, &a->slot))
                 continue;
-            if (p && a->may_be_given) {
-                at_us = kith_time_min(at_us, ask_whether_given(c, t, a, p));
+            if (p && a->maybe_handed_over) {
+                at_us = kith_time_min(at_us, query_handover(c, t, a, p));
                 continue;
             }
             data_dirs_cancel_arrival(c, t, &a->data);
@@ -361,8 +363,8 @@ kith_time arrivals_settle(struct arrivals *all, const struct locals *locals, str
             restart_move(a, t->now_us);
             continue;
         }
-        if (a->may_be_given && a->step == ARRIVAL_PROBE) {
-            at_us = kith_time_min(at_us, ask_whether_given(c, t, a, p));
+        if (a->maybe_handed_over && a->step == ARRIVAL_PROBE) {
+            at_us = kith_time_min(at_us, query_handover(c, t, a, p));
             continue;
         }
         run_step(c, t, a);
@@ -373,18 +375,18 @@ kith_time arrivals_settle(struct arrivals *all, const struct locals *locals, str
 
 /* ---- responses ---- */
 
-void arrivals_moved(struct arrivals *all, struct locals *locals, struct context *c, struct turn *t,
-                    const struct event_data_moved *e)
+void arrivals_on_pass_done(struct arrivals *all, struct locals *locals, struct context *c,
+                           struct turn *t, const struct event_data_moved *e)
 {
     uint32_t k = 0;
 
-    while (k < all->count && (all->items[k].abandoned || all->items[k].number != e->number))
+    while (k < all->count && (all->items[k].abandoned || all->items[k].pass_id != e->number))
         k++;
     if (k == all->count)
         return;
     struct arrival *a = &all->items[k];
 
-    a->number = 0;
+    a->pass_id = 0;
     a->next_us = t->now_us;
     if (!ulid_is_zero(&e->aside) && !ulid_equal(&e->aside, &a->data) && spec_of(c, a))
         data_dirs_retain(locals, c, t, spec_of(c, a), &a->slot, &e->aside);
@@ -420,7 +422,7 @@ void arrivals_on_handover(struct arrivals *all, struct context *c, struct turn *
                 continue;
             if (a->abandoned || a->step == ARRIVAL_PROBE) {
                 if (response.step == HAND_STEP_GO_ON && !response.given)
-                    a->may_be_given = false;
+                    a->maybe_handed_over = false;
             } else if (a->step == ARRIVAL_END && response.ended) {
                 a->step = ARRIVAL_LAST;
                 a->started_ms = response.started_ms;

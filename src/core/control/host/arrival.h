@@ -41,15 +41,15 @@ struct arrival {
     struct ulid instance, successor; /* at the source; on this host */
     struct ulid data;
     enum arrival_step step;
-    uint64_t number; /* of the pass under way; 0: none */
+    uint64_t pass_id; /* of the pass under way; 0: none */
     unsigned passes;
     uint64_t bytes;     /* of the last pass */
     int64_t started_ms; /* start time of the instance that was stopped at the source */
     kith_time next_us, backoff_us;
     /* A job has no running instance during the move, so `instance` is the lineage (id of the data). */
     bool job;
-    bool may_be_given; /* the source may have handed the slot over; see above */
-    bool abandoned;    /* the copy is left over; only service, slot and data are reliable */
+    bool maybe_handed_over; /* the source may have handed the slot over; see above */
+    bool abandoned;         /* the copy is left over; only service, slot and data are reliable */
 };
 
 struct arrivals { /* valid and empty when zeroed */
@@ -60,10 +60,10 @@ struct arrivals { /* valid and empty when zeroed */
 
 void arrivals_deinit(struct arrivals *a);
 /* Starts, advances and cleans up the moves to this host. Returns when to call again. */
-kith_time arrivals_settle(struct arrivals *arrivals, const struct locals *locals, struct context *c,
-                          struct turn *t);
-void arrivals_moved(struct arrivals *arrivals, struct locals *locals, struct context *c,
-                    struct turn *t, const struct event_data_moved *e);
+kith_time arrivals_reconcile(struct arrivals *arrivals, const struct locals *locals,
+                             struct context *c, struct turn *t);
+void arrivals_on_pass_done(struct arrivals *arrivals, struct locals *locals, struct context *c,
+                           struct turn *t, const struct event_data_moved *e);
 /* Handles slot_handed, the source's response to a handover request. */
 void arrivals_on_handover(struct arrivals *arrivals, struct context *c, struct turn *t,
                           const struct incoming *in);

@@ -58,7 +58,7 @@ static uint32_t next_free_address(struct locals *locals, struct network *n, stru
     return 0;
 }
 
-static uint32_t group_for(struct locals *locals, const struct network_attachment *wanted)
+static uint32_t choose_link_group(struct locals *locals, const struct network_attachment *wanted)
 {
     uint32_t highest = GROUP_FIRST - 1;
     struct local *other;
@@ -109,7 +109,7 @@ static bool assign_address(struct locals *locals, struct context *c, struct turn
             networks[k].aliases_n = 0;
         }
         wanted.networks = networks;
-        wanted.group = group_for(locals, &wanted);
+        wanted.group = choose_link_group(locals, &wanted);
         attaching_load(i, &wanted);
         local_set_reason(i, "waits until this host has set up its network");
         local_write(c, t, i);
@@ -129,7 +129,8 @@ static bool awaits_plan(struct locals *locals, struct context *c, struct turn *t
     if (!assign_address(locals, c, t, i))
         return refuse_instance(locals, c, t, i,
                                bytes_str("all 253 addresses of its block are in use; add a host"));
-    const struct plan_container *planned = network_names_container(&n->plan, i->network.address);
+    const struct plan_container *planned =
+        network_names_find_container(&n->plan, i->network.address);
 
     if (!planned || planned->group != i->network.group) {
         i->network_plan = 0;
@@ -176,7 +177,7 @@ static bool awaits_owner(struct locals *locals, struct context *c, struct turn *
 
 /* ---- all modes ---- */
 
-static uint32_t mark_for(struct locals *locals, struct bytes stack)
+static uint32_t choose_firewall_mark(struct locals *locals, struct bytes stack)
 {
     uint32_t highest = RULESET_CONFINED;
     struct local *other;
@@ -191,7 +192,7 @@ static uint32_t mark_for(struct locals *locals, struct bytes stack)
     return highest < RULESET_CONFINED_LAST ? highest + 1 : RULESET_CONFINED;
 }
 
-bool attaching_awaits(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+bool attaching_must_wait(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
     if (spec_is_private(i->spec))
         return awaits_plan(locals, c, t, i);
@@ -200,8 +201,9 @@ bool attaching_awaits(struct locals *locals, struct context *c, struct turn *t, 
     struct network_attachment wanted = {0};
 
     if (i->spec->network.confined)
-        wanted = (struct network_attachment){.stack = i->spec->stack.name,
-                                             .mark = mark_for(locals, i->spec->stack.name)};
+        wanted =
+            (struct network_attachment){.stack = i->spec->stack.name,
+                                        .mark = choose_firewall_mark(locals, i->spec->stack.name)};
     if (wanted.mark || i->network.mark || i->network.address || i->network.joined_pid)
         attaching_load(i, &wanted);
     return false;
@@ -223,7 +225,7 @@ const char *attaching_lost_reason(const struct locals *locals, const struct cont
                : "the container whose network it shares has exited";
 }
 
-struct network_start attaching_start(const struct context *c, const struct local *i)
+struct network_start attaching_get_settings(const struct context *c, const struct local *i)
 {
     const struct network_spec *spec = &i->spec->network;
 

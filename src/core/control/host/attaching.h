@@ -20,13 +20,13 @@ void attaching_load(struct local *i, const struct network_attachment *from);
 
 /* For PHASE_IDLE. Prepares the instance's network. Returns true if the instance cannot start yet, or was refused
  * because this host cannot connect it. */
-bool attaching_awaits(struct locals *locals, struct context *c, struct turn *t, struct local *i);
+bool attaching_must_wait(struct locals *locals, struct context *c, struct turn *t, struct local *i);
 
 /* For PHASE_UP. Returns why the instance must restart (its address or shared namespace is gone), or NULL. */
 const char *attaching_lost_reason(const struct locals *locals, const struct context *c,
                                   const struct local *i);
 
 /* Returns the network settings for kith-run. They borrow from the specification and the context. */
-struct network_start attaching_start(const struct context *c, const struct local *i);
+struct network_start attaching_get_settings(const struct context *c, const struct local *i);
 
 #endif

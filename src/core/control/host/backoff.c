@@ -43,23 +43,23 @@ bool restart_on_exit(struct restarts *r, const struct restart_policy *policy, bo
     return true;
 }
 
-void restart_forget(struct restarts *r)
+void restart_reset_history(struct restarts *r)
 {
     *r = (struct restarts){0};
 }
 
 /* ---- flap damping ---- */
 
-uint32_t flap_hold(const struct flap *f)
+uint32_t flap_damping_checks(const struct flap *f)
 {
-    uint32_t hold = FLAP_HOLD;
+    uint32_t checks = FLAP_DAMPING;
 
-    for (uint32_t falls = FLAP_FALLS; falls < f->falls && hold < FLAP_HOLD_MAX; falls++)
-        hold *= 2;
-    return hold;
+    for (uint32_t falls = FLAP_FALLS; falls < f->falls && checks < FLAP_DAMPING_MAX; falls++)
+        checks *= 2;
+    return checks;
 }
 
-void flap_note(struct flap *f, bool was_healthy, bool healthy)
+void flap_record_check(struct flap *f, bool was_healthy, bool healthy)
 {
     if (!healthy) {
         *f = (struct flap){.falls = f->falls + was_healthy};
@@ -68,9 +68,9 @@ void flap_note(struct flap *f, bool was_healthy, bool healthy)
     if (!was_healthy)
         f->damped = flap_is_flapping(f);
     else if (f->falls)
-        f->steady++;
-    if (f->steady >= flap_hold(f))
+        f->healthy_checks++;
+    if (f->healthy_checks >= flap_damping_checks(f))
         f->damped = false;
-    if (f->steady >= FLAP_CALM)
+    if (f->healthy_checks >= FLAP_RESET_CHECKS)
         *f = (struct flap){0};
 }

@@ -30,7 +30,7 @@ struct restarts { /* valid and empty when zeroed */
  * *ret_wait_us, or false if the instance has failed. */
 bool restart_on_exit(struct restarts *r, const struct restart_policy *policy, bool started_ok,
                      kith_time now_us, kith_time *ret_wait_us);
-void restart_forget(struct restarts *r); /* after a new specification or a manual restart */
+void restart_reset_history(struct restarts *r); /* after a new specification or a manual restart */
 
 /* ---- flap damping ---- */
 
@@ -41,20 +41,20 @@ void restart_forget(struct restarts *r); /* after a new specification or a manua
  */
 
 /* healthy-to-unhealthy transitions (falls) after which an instance counts as flapping. */
-#define FLAP_FALLS    3u
-#define FLAP_HOLD     10u /* checks for which it is then damped; doubles with each further fall */
-#define FLAP_HOLD_MAX 40u
-#define FLAP_CALM     60u /* healthy checks after which the falls are forgotten */
+#define FLAP_FALLS        3u
+#define FLAP_DAMPING      10u /* checks for which it is then damped; doubles with each further fall */
+#define FLAP_DAMPING_MAX  40u
+#define FLAP_RESET_CHECKS 60u /* healthy checks after which the falls are forgotten */
 
-struct flap {        /* valid when zeroed */
-    uint32_t falls;  /* transitions from healthy to unhealthy */
-    uint32_t steady; /* checks since it became healthy */
-    bool damped;     /* it is healthy, and not for long enough yet */
+struct flap {                /* valid when zeroed */
+    uint32_t falls;          /* transitions from healthy to unhealthy */
+    uint32_t healthy_checks; /* checks since it became healthy */
+    bool damped;             /* it is healthy, and not for long enough yet */
 };
 
 /* Call after each check, with the health before and after it. */
-void flap_note(struct flap *f, bool was_healthy, bool healthy);
-uint32_t flap_hold(const struct flap *f); /* the damping period, in checks */
+void flap_record_check(struct flap *f, bool was_healthy, bool healthy);
+uint32_t flap_damping_checks(const struct flap *f); /* the damping period, in checks */
 
 static inline bool flap_is_flapping(const struct flap *f)
 {

@@ -36,7 +36,7 @@ void check_log_deinit(struct check_log *l)
 }
 
 /* 0 is the newest. */
-static const struct check_entry *entry_back(const struct check_log *l, uint32_t back)
+static const struct check_entry *get_recent_entry(const struct check_log *l, uint32_t back)
 {
     return &l->entries[(l->next + CHECK_LOG_KEPT - 1 - back) % CHECK_LOG_KEPT];
 }
@@ -46,7 +46,7 @@ static struct output *intern_output(const struct check_log *l, struct bytes text
     struct output *o;
 
     for (uint32_t back = 0; back < l->count && back < LOOK_BACK; back++) {
-        o = entry_back(l, back)->output;
+        o = get_recent_entry(l, back)->output;
         if (bytes_equal(bytes_of(o->data, o->len), text)) {
             o->references++;
             return o;
@@ -84,15 +84,15 @@ const struct check_record *check_log_read(const struct check_log *l, struct aren
     struct check_record *all = arena_array(mem, l->count, sizeof(*all));
 
     for (uint32_t back = 0; back < l->count; back++) {
-        const struct check_entry *e = entry_back(l, back);
+        const struct check_entry *e = get_recent_entry(l, back);
 
         all[back] = (struct check_record){
             .at_ms = e->at_ms,
             .role = (enum check_role)e->role,
             .ok = e->ok,
             .took_us = e->took_us,
-            .output = wire_text_make(mem, bytes_of(e->output->data, e->output->len),
-                                     CHECK_RECORD_OUTPUT_MAX),
+            .output = wire_text_sanitize(mem, bytes_of(e->output->data, e->output->len),
+                                         CHECK_RECORD_OUTPUT_MAX),
         };
     }
     return all;

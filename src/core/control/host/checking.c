@@ -12,7 +12,7 @@
 #include <string.h>
 
 /* Set in the numbers of startup and liveness checks, which never run at the same time and share i->liveness. */
-#define VITAL_FLAG (UINT64_C(1) << 48)
+#define LIVENESS_FLAG (UINT64_C(1) << 48)
 
 static bool has_readiness(const struct local *i)
 {
@@ -20,7 +20,7 @@ static bool has_readiness(const struct local *i)
 }
 
 /* Returns the startup or liveness check, whichever applies now, or NULL. */
-static const struct check_spec *vital_check(const struct local *i)
+static const struct check_spec *get_liveness_spec(const struct local *i)
 {
     return i->in_startup ? i->spec->startup : i->spec->liveness;
 }
@@ -35,7 +35,7 @@ static bool is_ready(const struct local *i)
 static bool awaits_dependency(const struct local *i)
 {
     for (uint32_t k = 0; k < i->waits_n; k++) {
-        if (edges_on_loss_of(i->spec, i->waits[k]) == ON_LOSS_WAIT)
+        if (edges_find_loss_policy(i->spec, i->waits[k]) == ON_LOSS_WAIT)
             return true;
     }
     return false;
@@ -83,9 +83,9 @@ static bool confirm_start(struct local *i, kith_time now_us)
 static void begin_checks(struct local *i, kith_time now_us)
 {
     i->health.salt = hash64(ulid_bytes(&i->id)) | 1;
-    i->vital.salt = i->health.salt + 2;
-    i->vital.number |= VITAL_FLAG;
-    health_begin(&i->vital, now_us);
+    i->liveness.salt = i->health.salt + 2;
+    i->liveness.number |= LIVENESS_FLAG;
+    health_begin(&i->liveness, now_us);
     if (!i->in_startup)
         health_begin(&i->health, now_us);
     i->min_up_at_us = now_us + min_up_us(i->spec);
@@ -121,16 +121,16 @@ static void end_startup(struct local *i, kith_time now_us)
     begin_checks(i, now_us);
 }
 
-void checking_renew(struct local *i, bool other_check, kith_time now_us)
+void checking_on_new_spec(struct local *i, bool check_changed, kith_time now_us)
 {
     if (i->in_startup && !i->spec->startup)
         end_startup(i, now_us);
     if (i->state == INSTANCE_STATE_RUNNING) /* even if the readiness check is new */
         i->health.healthy = true;
-    if (other_check) {
+    if (check_changed) {
         i->started_ok = i->liveness_passed = false;
-        health_renew(&i->health, now_us);
-        health_renew(&i->vital, now_us);
+        health_reset_counts(&i->health, now_us);
+        health_reset_counts(&i->liveness, now_us);
     }
     if (has_readiness(i)) {
         i->listening = (struct listening){0};
@@ -145,7 +145,7 @@ void checking_renew(struct local *i, bool other_check, kith_time now_us)
 void checking_end(struct local *i)
 {
     health_end(&i->health);
-    health_end(&i->vital);
+    health_end(&i->liveness);
     i->listening = (struct listening){0};
     i->flap = (struct flap){0};
 }
@@ -153,9 +153,9 @@ void checking_end(struct local *i)
 void checking_pause(struct local *i, bool paused, kith_time now_us)
 {
     i->paused = paused;
-    i->health.pending = i->vital.pending = false;
+    i->health.pending = i->liveness.pending = false;
     health_expedite(&i->health, now_us);
-    health_expedite(&i->vital, now_us);
+    health_expedite(&i->liveness, now_us);
 }
 
 /* ---- results ---- */
@@ -172,11 +172,11 @@ static void report_failing(struct context *c, struct turn *t, struct local *i, s
         return;
     i->reported_hash = hash;
     i->reported_us = t->now_us;
-    i->fails = i->in_startup ? i->vital.fails : i->health.fails;
+    i->fails = i->in_startup ? i->liveness.fails : i->health.fails;
     local_write(c, t, i);
 }
 
-static bool others_serve(const struct context *c, const struct local *i)
+static bool is_other_serving(const struct context *c, const struct local *i)
 {
     const struct instance *other;
 
@@ -196,7 +196,7 @@ static void set_readiness_reason(struct local *i, struct bytes output)
     else if (i->flap.damped)
         local_set_reason(
             i, "it is flapping, and gets traffic again once it has been healthy for %u checks",
-            flap_hold(&i->flap));
+            flap_damping_checks(&i->flap));
     else if (awaits_dependency(i))
         local_set_reason(i, "passes its check, and waits for " BYTES_FMT, BYTES_ARG(i->waits[0]));
     else
@@ -206,17 +206,17 @@ static void set_readiness_reason(struct local *i, struct bytes output)
 static bool apply_readiness(struct context *c, struct turn *t, struct local *i,
                             const struct event_checked *e)
 {
-    bool starting = i->state == INSTANCE_STATE_STARTING, was = i->health.healthy;
+    bool starting = i->state == INSTANCE_STATE_STARTING, was_healthy = i->health.healthy;
     struct flap before = i->flap;
     bool changed =
-        health_result(&i->health, &i->spec->check, e->number, e->ok, starting, t->now_us);
+        health_apply_result(&i->health, &i->spec->check, e->number, e->ok, starting, t->now_us);
 
     if (starting && health_is_overdue(&i->health, &i->spec->check, t->now_us)) {
         i->state = INSTANCE_STATE_UNHEALTHY;
         changed = true;
     }
-    flap_note(&i->flap, was, i->health.healthy);
-    i->flap.damped = i->flap.damped && others_serve(c, i);
+    flap_record_check(&i->flap, was_healthy, i->health.healthy);
+    i->flap.damped = i->flap.damped && is_other_serving(c, i);
     changed = changed || before.damped != i->flap.damped ||
               flap_is_flapping(&before) != flap_is_flapping(&i->flap);
     if (changed)
@@ -232,19 +232,19 @@ static bool apply_readiness(struct context *c, struct turn *t, struct local *i,
 
 static bool has_failed(const struct local *i)
 {
-    return i->vital.fails && i->vital.fails >= vital_check(i)->fail;
+    return i->liveness.fails && i->liveness.fails >= get_liveness_spec(i)->fail;
 }
 
 static bool apply_startup(struct context *c, struct turn *t, struct local *i,
                           const struct event_checked *e)
 {
-    if (i->vital.healthy) {
+    if (i->liveness.healthy) {
         end_startup(i, t->now_us);
         i->fails = 0;
         local_set_reason(i, "started up: " BYTES_FMT, BYTES_ARG(e->text));
         checking_update_state(c, t, i);
     } else if (has_failed(i)) {
-        exits_check_failed(c, t, i, e->text);
+        exits_on_check_failed(c, t, i, e->text);
     } else if (!e->ok) {
         report_failing(c, t, i, e->text);
     }
@@ -264,10 +264,10 @@ static bool apply_liveness(struct context *c, struct turn *t, struct local *i,
     i->liveness_passed = i->liveness_passed || e->ok;
     if (!is_past_start(i, t->now_us) ||
         (!i->liveness_passed &&
-         t->now_us < i->vital.began_us + i->spec->liveness->start_period_ms * KITH_MS))
-        i->vital.fails = 0;
+         t->now_us < i->liveness.began_us + i->spec->liveness->start_period_ms * KITH_MS))
+        i->liveness.fails = 0;
     if (has_failed(i))
-        exits_check_failed(c, t, i, e->text);
+        exits_on_check_failed(c, t, i, e->text);
     else if (confirm_start(i, t->now_us))
         local_write(c, t, i);
     else
@@ -297,7 +297,7 @@ static void record_result(struct context *c, const struct turn *t, struct local 
 /* NULL: the service no longer has the check. */
 static const struct check_spec *check_of(const struct local *i, const struct event_checked *e)
 {
-    return !i->spec ? NULL : e->number & VITAL_FLAG ? vital_check(i) : &i->spec->check;
+    return !i->spec ? NULL : e->number & LIVENESS_FLAG ? get_liveness_spec(i) : &i->spec->check;
 }
 
 struct bytes checking_redact(const struct local *i, const struct event_checked *e,
@@ -327,10 +327,10 @@ static struct bytes public_text(struct bytes text)
     return by_network ? text : check_text_result(text, 1);
 }
 
-bool checking_result(struct context *c, struct turn *t, struct local *i,
-                     const struct event_checked *e)
+bool checking_on_result(struct context *c, struct turn *t, struct local *i,
+                        const struct event_checked *e)
 {
-    const struct health *h = e->number & VITAL_FLAG ? &i->vital : &i->health;
+    const struct health *h = e->number & LIVENESS_FLAG ? &i->liveness : &i->health;
     struct event_checked result = *e;
 
     if (i->phase != PHASE_UP || i->paused || !h->pending || h->number != e->number)
@@ -340,11 +340,11 @@ bool checking_result(struct context *c, struct turn *t, struct local *i,
         record_result(c, t, i, CHECK_ROLE_READINESS, e);
         return has_readiness(i) && apply_readiness(c, t, i, &result);
     }
-    if (!vital_check(i))
+    if (!get_liveness_spec(i))
         return false; /* the service no longer has this check */
     record_result(c, t, i, i->in_startup ? CHECK_ROLE_STARTUP : CHECK_ROLE_LIVENESS, e);
-    (void)health_result(&i->vital, vital_check(i), e->number, e->ok, /* starting= */ false,
-                        t->now_us);
+    (void)health_apply_result(&i->liveness, get_liveness_spec(i), e->number, e->ok,
+                              /* starting= */ false, t->now_us);
     return i->in_startup ? apply_startup(c, t, i, &result) : apply_liveness(c, t, i, &result);
 }
 
@@ -352,7 +352,7 @@ bool checking_result(struct context *c, struct turn *t, struct local *i,
 
 static uint16_t port_of(const struct local *i, const struct check_spec *spec)
 {
-    const struct bound_port *p = launch_port(i, spec->port);
+    const struct bound_port *p = launch_find_port(i, spec->port);
 
     if (p)
         return p->port;
@@ -369,7 +369,7 @@ static void start_check_if_due(struct context *c, struct turn *t, struct local *
     struct arena mem = {0};
     struct values v = {.catalog = &c->catalog,
                        .mesh = c->mesh,
-                       .mesh_ipv4 = launch_values(c, i).mesh_ipv4,
+                       .mesh_ipv4 = launch_get_values(c, i).mesh_ipv4,
                        .service = i->spec->name,
                        .addr = rebind_bound_addr(c, i),
                        .ports = i->ports,
@@ -405,9 +405,9 @@ void checking_tick(struct context *c, struct turn *t, struct local *i)
         return;
     if (has_readiness(i))
         start_check_if_due(c, t, i, &i->health, &i->spec->check);
-    if (vital_check(i))
-        start_check_if_due(c, t, i, &i->vital, vital_check(i));
-    if (i->flap.damped && !others_serve(c, i)) {
+    if (get_liveness_spec(i))
+        start_check_if_due(c, t, i, &i->liveness, get_liveness_spec(i));
+    if (i->flap.damped && !is_other_serving(c, i)) {
         i->flap.damped = false;
         local_set_reason(i, "healthy: it is flapping, but no other instance is serving");
         checking_update_state(c, t, i);
@@ -419,7 +419,7 @@ void checking_tick(struct context *c, struct turn *t, struct local *i)
 
 kith_time checking_deadline(const struct local *i)
 {
-    kith_time at_us = vital_check(i) ? health_deadline(&i->vital) : KITH_NEVER;
+    kith_time at_us = get_liveness_spec(i) ? health_deadline(&i->liveness) : KITH_NEVER;
 
     if (i->paused)
         return KITH_NEVER;
@@ -430,7 +430,7 @@ kith_time checking_deadline(const struct local *i)
     return !i->started_ok && has_passed_liveness(i) ? kith_time_min(at_us, i->min_up_at_us) : at_us;
 }
 
-uint64_t checking_now(struct context *c, struct turn *t, struct local *i, bool *ret_shared)
+uint64_t checking_run_now(struct context *c, struct turn *t, struct local *i, bool *ret_shared)
 {
     uint64_t before = i->health.number;
 

@@ -29,15 +29,15 @@ void checking_begin(struct local *i, kith_time now_us);
 void checking_resume(struct local *i, kith_time now_us);
 /* Call when the running process adopts a new specification. With `check_changed`, the new check must pass here
  * before other instances adopt it. */
-void checking_renew(struct local *i, bool other_check, kith_time now_us);
+void checking_on_new_spec(struct local *i, bool check_changed, kith_time now_us);
 void checking_end(struct local *i);
 /* A paused instance keeps its health, and checks in flight are ignored. */
 void checking_pause(struct local *i, bool paused, kith_time now_us);
 
 /* Applies a check result. Returns false if only the time of the next check has changed, so there is nothing to
  * decide. */
-bool checking_result(struct context *c, struct turn *t, struct local *i,
-                     const struct event_checked *e);
+bool checking_on_result(struct context *c, struct turn *t, struct local *i,
+                        const struct event_checked *e);
 /* Recomputes the state and writes the row. Call after changing i->waits and the reason. */
 void checking_update_state(struct context *c, struct turn *t, struct local *i);
 /* Whether the instance is out of service for a reason other than a failing readiness check: it is starting up, is
@@ -49,7 +49,7 @@ void checking_tick(struct context *c, struct turn *t, struct local *i);
 kith_time checking_deadline(const struct local *i);
 /* For PHASE_UP, once readiness checks have begun. Runs the readiness check now, or sets *ret_shared if one is
  * already in flight. Returns the check's number (health.h). */
-uint64_t checking_now(struct context *c, struct turn *t, struct local *i, bool *ret_shared);
+uint64_t checking_run_now(struct context *c, struct turn *t, struct local *i, bool *ret_shared);
 
 /* The text of a result. An HTTP check is named by its path as the service file has it, without the query: the path
  * that was requested may contain secrets. */

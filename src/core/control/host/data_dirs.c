@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#define DATA_TABLE_LEVEL 2              /* the first members_feature() level that has table data */
+#define DATA_TABLE_LEVEL 2 /* the first members_feature_level() level that has table data */
 #define PUBLISH_RETRY    (1 * KITH_MIN) /* while some members lack that table */
 
 struct key {
@@ -68,7 +68,7 @@ void data_dirs_prepare_start(const struct context *c, const struct local *i,
 
     run->data_counts = hold_tracks_data(i->spec);
     run->state = i->spec->data == DATA_KIND_STATE;
-    const struct volume *volume = hold_volume(&c->catalog, p);
+    const struct volume *volume = hold_find_volume(&c->catalog, p);
 
     if (volume) {
         run->data_counts = run->state = run->began = true;
@@ -128,7 +128,7 @@ static void remove_data_dir(struct turn *t, const struct ulid *data, const struc
                                                        .data = *data}});
 }
 
-void data_dirs_forget(struct context *c, struct turn *t, const struct ulid *data)
+void data_dirs_delete_row(struct context *c, struct turn *t, const struct ulid *data)
 {
     struct key key = key_of(c, data);
 
@@ -169,7 +169,7 @@ static void drop_older(struct context *c, struct turn *t, const struct data_row 
     }
     for (uint32_t k = 0; k < count; k++) {
         remove_data_dir(t, &older[k], last);
-        data_dirs_forget(c, t, &older[k]);
+        data_dirs_delete_row(c, t, &older[k]);
     }
 }
 
@@ -195,7 +195,7 @@ void data_dirs_retain(struct locals *locals, struct context *c, struct turn *t,
     effect_log(t->out, LOG_INFO_,
                BYTES_FMT "/" BYTES_FMT " continues without the data %s, which is retained",
                BYTES_ARG(row.service), BYTES_ARG(row.slot), ulid_text(data).s);
-    if (members_feature(c->catalog.members) >= DATA_TABLE_LEVEL) {
+    if (members_feature_level(c->catalog.members) >= DATA_TABLE_LEVEL) {
         write_row(c, t, data, &row);
         if (spec->data == DATA_KIND_CACHE)
             drop_older(c, t, &row);
@@ -205,11 +205,11 @@ void data_dirs_retain(struct locals *locals, struct context *c, struct turn *t,
     arena_deinit(&mem);
 }
 
-void data_dirs_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                       const struct event_started *e)
+void data_dirs_on_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                          const struct event_started *e)
 {
     if (!ulid_equal(&i->data, &e->data))
-        i->data_us = 0;
+        i->publish_data_us = 0;
     i->data = e->data;
     if (!ulid_is_zero(&e->aside))
         data_dirs_retain(locals, c, t, i->spec, &i->slot, &e->aside);
@@ -221,11 +221,11 @@ void data_dirs_started(struct locals *locals, struct context *c, struct turn *t,
 static bool is_outdated(const struct context *c, const struct local *i)
 {
     const struct placement *p = local_placement(c, i);
-    struct data_location holding = hold_locate(&c->catalog, p);
+    struct data_location location = hold_locate(&c->catalog, p);
 
-    return i->phase == PHASE_IDLE && !local_own_placement(c, i) && !ulid_is_zero(&holding.node) &&
-           !ulid_equal(&holding.node, &c->self) && !ulid_is_zero(&holding.lineage) &&
-           !ulid_equal(&holding.lineage, &i->data);
+    return i->phase == PHASE_IDLE && !local_own_placement(c, i) && !ulid_is_zero(&location.node) &&
+           !ulid_equal(&location.node, &c->self) && !ulid_is_zero(&location.lineage) &&
+           !ulid_equal(&location.lineage, &i->data);
 }
 
 /* Whether the slot has moved to another host with a copy of this data, and is healthy there. */
@@ -233,26 +233,26 @@ static bool is_copied(const struct context *c, const struct local *i)
 {
     const struct placement *p = local_placement(c, i);
     const struct instance *successor = p ? catalog_placed_instance(&c->catalog, p) : NULL;
-    struct data_location holding = hold_locate(&c->catalog, p);
+    struct data_location location = hold_locate(&c->catalog, p);
 
     return i->phase == PHASE_IDLE && !local_own_placement(c, i) && successor &&
-           !ulid_equal(&holding.node, &c->self) && ulid_equal(&holding.lineage, &i->data) &&
-           instance_healthy(&c->catalog, successor);
+           !ulid_equal(&location.node, &c->self) && ulid_equal(&location.lineage, &i->data) &&
+           instance_is_healthy(&c->catalog, successor);
 }
 
 static void drop_copy(struct context *c, struct turn *t, struct local *i)
 {
     struct arena mem = {0};
     struct data_row row = {.service = spec_data_dir(i->spec), .slot = slot_text(&i->slot, &mem)};
-    struct data_row held;
+    struct data_row stored;
 
     /* If the slot is moving back, its directory may have the latest data already (arrival.h). */
-    if (!data_dirs_read(c, t, &i->data, &held, &mem) || !held.arrives) {
+    if (!data_dirs_read(c, t, &i->data, &stored, &mem) || !stored.arrives) {
         remove_data_dir(t, &i->data, &row);
-        data_dirs_forget(c, t, &i->data);
+        data_dirs_delete_row(c, t, &i->data);
     }
     i->data = (struct ulid){0};
-    i->data_us = KITH_NEVER;
+    i->publish_data_us = KITH_NEVER;
     arena_deinit(&mem);
 }
 
@@ -275,33 +275,34 @@ void data_dirs_tick(struct locals *locals, struct context *c, struct turn *t, st
     } else if (is_outdated(c, i)) {
         data_dirs_retain(locals, c, t, i->spec, &i->slot, &i->data);
         i->data = (struct ulid){0};
-        i->data_us = KITH_NEVER;
-    } else if (t->now_us >= i->data_us && members_feature(c->catalog.members) >= DATA_TABLE_LEVEL) {
+        i->publish_data_us = KITH_NEVER;
+    } else if (t->now_us >= i->publish_data_us &&
+               members_feature_level(c->catalog.members) >= DATA_TABLE_LEVEL) {
         write_row(c, t, &i->data,
                   &(struct data_row){.service = spec_data_dir(i->spec),
                                      .slot = slot_text(&i->slot, &mem)});
-        i->data_us = KITH_NEVER;
-    } else if (t->now_us >= i->data_us) {
-        i->data_us = t->now_us + PUBLISH_RETRY;
+        i->publish_data_us = KITH_NEVER;
+    } else if (t->now_us >= i->publish_data_us) {
+        i->publish_data_us = t->now_us + PUBLISH_RETRY;
     }
-    *at_us = kith_time_min(*at_us, i->data_us);
+    *at_us = kith_time_min(*at_us, i->publish_data_us);
     arena_deinit(&mem);
 }
 
-void data_dirs_arrive(struct context *c, struct turn *t, struct bytes service,
-                      const struct slot *slot, const struct ulid *data, struct bytes note)
+void data_dirs_report_transfer(struct context *c, struct turn *t, struct bytes service,
+                               const struct slot *slot, const struct ulid *data, struct bytes note)
 {
     struct arena mem = {0};
     struct data_row row = {.service = service, .arrives = true};
 
     row.slot = slot_text(slot, &mem);
-    row.note = wire_text_make(&mem, note, DATA_ROW_NOTE_MAX);
+    row.note = wire_text_sanitize(&mem, note, DATA_ROW_NOTE_MAX);
     write_row(c, t, data, &row);
     arena_deinit(&mem);
 }
 
-void data_dirs_arrived(struct context *c, struct turn *t, struct bytes service,
-                       const struct slot *slot, const struct ulid *data)
+void data_dirs_finish_arrival(struct context *c, struct turn *t, struct bytes service,
+                              const struct slot *slot, const struct ulid *data)
 {
     struct arena mem = {0};
 
@@ -321,13 +322,13 @@ void data_dirs_cancel_arrival(struct context *c, struct turn *t, const struct ul
                                                            .slot = row.slot,
                                                            .data = *data}});
         remove_data_dir(t, data, &row);
-        data_dirs_forget(c, t, data);
+        data_dirs_delete_row(c, t, data);
     }
     arena_deinit(&mem);
 }
 
-uint32_t data_dirs_arriving(const struct context *c, const struct turn *t, struct ulid **ret,
-                            struct arena *mem)
+uint32_t data_dirs_list_arriving(const struct context *c, const struct turn *t, struct ulid **ret,
+                                 struct arena *mem)
 {
     struct bytes self = ulid_bytes(&c->self);
     uint32_t count = 0, capacity = 0;
@@ -371,7 +372,7 @@ void data_dirs_drop(struct locals *locals, struct context *c, struct turn *t,
     if (data_dirs_read(c, t, data, &row, &mem) && !is_used(locals, c, data) &&
         !volumes_get(&c->catalog.volumes, data)) {
         remove_data_dir(t, data, &row);
-        data_dirs_forget(c, t, data);
+        data_dirs_delete_row(c, t, data);
         effect_log(t->out, LOG_INFO_, "the data %s of " BYTES_FMT "/" BYTES_FMT " is removed",
                    ulid_text(data).s, BYTES_ARG(row.service), BYTES_ARG(row.slot));
     }

@@ -20,8 +20,8 @@ void data_dirs_prepare_start(const struct context *c, const struct local *i,
                              struct effect_start *run);
 
 /* Records which data the instance's directory holds, after a successful or failed start. */
-void data_dirs_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                       const struct event_started *e);
+void data_dirs_on_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                          const struct event_started *e);
 
 /* Marks `data` as retained, because the slot continues with other data. */
 void data_dirs_retain(struct locals *locals, struct context *c, struct turn *t,
@@ -34,16 +34,16 @@ void data_dirs_tick(struct locals *locals, struct context *c, struct turn *t, st
                     kith_time *at_us);
 
 /* Writes the row for data that is being transferred to this host. */
-void data_dirs_arrive(struct context *c, struct turn *t, struct bytes service,
-                      const struct slot *slot, const struct ulid *data, struct bytes note);
+void data_dirs_report_transfer(struct context *c, struct turn *t, struct bytes service,
+                               const struct slot *slot, const struct ulid *data, struct bytes note);
 /* Records that a job's data has arrived. A job has no running instance that would report it. */
-void data_dirs_arrived(struct context *c, struct turn *t, struct bytes service,
-                       const struct slot *slot, const struct ulid *data);
+void data_dirs_finish_arrival(struct context *c, struct turn *t, struct bytes service,
+                              const struct slot *slot, const struct ulid *data);
 /* Cancels an incoming transfer, and removes its directory and row. */
 void data_dirs_cancel_arrival(struct context *c, struct turn *t, const struct ulid *data);
 /* Lists the lineages that this host's rows show as arriving, allocated in `mem`. Returns their number. */
-uint32_t data_dirs_arriving(const struct context *c, const struct turn *t, struct ulid **ret,
-                            struct arena *mem);
+uint32_t data_dirs_list_arriving(const struct context *c, const struct turn *t, struct ulid **ret,
+                                 struct arena *mem);
 /* Reads this host's row for `data`, with strings in `mem`. Returns false if there is none. */
 bool data_dirs_read(const struct context *c, const struct turn *t, const struct ulid *data,
                     struct data_row *ret, struct arena *mem);
@@ -56,7 +56,7 @@ bool data_dirs_are_elsewhere(const struct context *c, const struct turn *t,
 bool data_dirs_find(const struct context *c, const struct turn *t, struct bytes service,
                     const struct slot *slot, struct ulid *ret);
 /* Deletes this host's row, and leaves the disk alone. */
-void data_dirs_forget(struct context *c, struct turn *t, const struct ulid *data);
+void data_dirs_delete_row(struct context *c, struct turn *t, const struct ulid *data);
 
 bool data_dirs_are_dropped(const struct turn *t, const struct ulid *data);
 /* Removes data that a user dropped, if it is on this host and not in use. */

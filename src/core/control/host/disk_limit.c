@@ -15,7 +15,7 @@ kith_time disk_limit_tick(struct turn *t, struct local *i)
     if (d->asked_us)
         return KITH_NEVER; /* a measurement is in progress */
     if (!d->next_us)
-        d->next_us = t->now_us + DISK_LIMIT_FIRST;
+        d->next_us = t->now_us + DISK_LIMIT_FIRST_DELAY;
     if (t->now_us < d->next_us)
         return d->next_us;
     d->asked_us = t->now_us;
@@ -38,12 +38,12 @@ static void stop_as_failed(struct context *c, struct turn *t, struct local *i)
     struct buf why = {0};
 
     buf_printf(&why, "stops: " BYTES_FMT, BYTES_ARG(buf_bytes(&i->reason)));
-    lifecycle_stop(c, t, i, /* again= */ false, buf_cstr(&why));
+    lifecycle_stop(c, t, i, /* restart= */ false, buf_cstr(&why));
     i->final_state = INSTANCE_STATE_FAILED;
     buf_deinit(&why);
 }
 
-void disk_limit_sized(struct context *c, struct turn *t, struct local *i, uint64_t bytes)
+void disk_limit_on_measured(struct context *c, struct turn *t, struct local *i, uint64_t bytes)
 {
     struct disk_watch *d = &i->disk;
 

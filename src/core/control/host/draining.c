@@ -43,8 +43,9 @@ static bool is_worth_draining(const struct context *c, const struct local *i)
     const struct service *s = catalog_get(&c->catalog, &i->service);
     struct instance *other;
 
-    if (!s || !service_active(&c->catalog, s) || c->halting || (!i->ports_n && !i->network.group) ||
-        i->state != INSTANCE_STATE_RUNNING || is_outdated(c, i))
+    if (!s || !service_is_active(&c->catalog, s) || c->halting ||
+        (!i->ports_n && !i->network.group) || i->state != INSTANCE_STATE_RUNNING ||
+        is_outdated(c, i))
         return false;
     INSTANCES_FOREACH (other, service_instances(s)) {
         if (!ulid_equal(instance_id(other), &i->id) && instance_is_serving(&c->catalog, other))
@@ -62,7 +63,7 @@ kith_time draining_begin(const struct context *c, const struct turn *t, struct l
 {
     struct stop_policy stop = stopping_policy(i->spec);
 
-    i->drain_us = 0;
+    i->drain_until_us = 0;
     if (!stop.after_ms || !is_worth_draining(c, i))
         return t->now_us;
     kith_time signal_us = t->now_us + (i->yield.published ? 0 : stop.after_ms * KITH_MS);
@@ -71,32 +72,32 @@ kith_time draining_begin(const struct context *c, const struct turn *t, struct l
      * an unproxied service with data: database replicas stay connected until one of them stops. */
     if (i->ports_n && i->spec->partition == PARTITION_AVAILABLE &&
         (is_proxied(i) || !hold_tracks_data(i->spec)))
-        i->drain_us = signal_us + stop.grace_ms * KITH_MS;
+        i->drain_until_us = signal_us + stop.grace_ms * KITH_MS;
     return signal_us;
 }
 
-bool draining_waits(struct turn *t, struct local *i)
+bool draining_poll_requests(struct turn *t, struct local *i)
 {
     struct open_requests requests = {.ports = i->ports,
                                      .ports_n = i->ports_n,
                                      .pid = attaching_has_namespace(i->spec) ? i->pid : 0,
                                      .proxied = is_proxied(i)};
 
-    if (t->now_us >= i->drain_us)
+    if (t->now_us >= i->drain_until_us)
         return false;
     requests.waited_ms =
-        stopping_policy(i->spec).grace_ms - (uint32_t)((i->drain_us - t->now_us) / KITH_MS);
+        stopping_policy(i->spec).grace_ms - (uint32_t)((i->drain_until_us - t->now_us) / KITH_MS);
     effects_add(t->out, &(struct effect){.kind = EFFECT_CHECK,
                                          .check = {.instance = i->id,
                                                    .number = DRAIN_CHECK_NUMBER,
                                                    .timeout_ms = DRAINING_POLL / KITH_MS,
                                                    .requests = requests}});
-    i->signal_us = kith_time_min(t->now_us + DRAINING_POLL, i->drain_us);
+    i->signal_us = kith_time_min(t->now_us + DRAINING_POLL, i->drain_until_us);
     return true;
 }
 
-bool draining_counted(struct context *c, struct turn *t, struct local *i,
-                      const struct event_checked *e)
+bool draining_on_request_count(struct context *c, struct turn *t, struct local *i,
+                               const struct event_checked *e)
 {
     static const char waits[] = "waits for its requests before it stops";
 
@@ -105,7 +106,7 @@ bool draining_counted(struct context *c, struct turn *t, struct local *i,
     if (i->phase != PHASE_ENDING || !i->signal_us)
         return true;
     if (e->ok) {
-        i->drain_us = 0;
+        i->drain_until_us = 0;
         i->signal_us = t->now_us;
     } else if (!bytes_starts(buf_bytes(&i->reason), bytes_str(waits))) {
         local_set_reason(i, "%s: " BYTES_FMT, waits, BYTES_ARG(e->text));

@@ -18,10 +18,10 @@ kith_time draining_begin(const struct context *c, const struct turn *t, struct l
 
 /* Call when the stop signal is due. Returns true if the in-flight requests are being counted instead; i->signal_us
  * is then the time to call again. */
-bool draining_waits(struct turn *t, struct local *i);
+bool draining_poll_requests(struct turn *t, struct local *i);
 
 /* Handles the count of in-flight requests. Returns false if the result belongs to another check. */
-bool draining_counted(struct context *c, struct turn *t, struct local *i,
-                      const struct event_checked *e);
+bool draining_on_request_count(struct context *c, struct turn *t, struct local *i,
+                               const struct event_checked *e);
 
 #endif

@@ -37,8 +37,8 @@ void exits_restart(struct locals *locals, struct context *c, struct turn *t, str
     i->phase = PHASE_IDLE;
     i->pid = 0;
     i->exits++;
-    if (!restart_on_exit(&i->history, i->spec ? &i->spec->restart : &none, i->started_ok, t->now_us,
-                         &wait_us)) {
+    if (!restart_on_exit(&i->exit_history, i->spec ? &i->spec->restart : &none, i->started_ok,
+                         t->now_us, &wait_us)) {
         local_set_reason(i, "%s; failed: no restarts left", how);
         if (i->run_ms) /* no other host retries a run: it is recorded as finished */
             mark_done(locals, c, t, i);
@@ -49,10 +49,11 @@ void exits_restart(struct locals *locals, struct context *c, struct turn *t, str
     i->state = INSTANCE_STATE_PENDING;
     i->restarts++;
     i->retry_us = t->now_us + wait_us;
-    bool whole = wait_us >= KITH_SEC && wait_us % KITH_SEC == 0;
+    bool in_seconds = wait_us >= KITH_SEC && wait_us % KITH_SEC == 0;
 
     local_set_reason(i, "%s" VERSION_CHECK_RESTART_TEXT "%lld %s", how,
-                     (long long)(wait_us / (whole ? KITH_SEC : KITH_MS)), whole ? "s" : "ms");
+                     (long long)(wait_us / (in_seconds ? KITH_SEC : KITH_MS)),
+                     in_seconds ? "s" : "ms");
     local_write(c, t, i);
 }
 
@@ -75,7 +76,7 @@ void exits_apply_policy(struct locals *locals, struct context *c, struct turn *t
     mark_done(locals, c, t, i);
 }
 
-void exits_aborted(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+void exits_on_aborted(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
     struct buf how = {0};
 
@@ -96,19 +97,19 @@ static void abort_on_timeout(struct context *c, struct turn *t, struct local *i,
     struct buf why = {0};
 
     buf_printf(&why, "stops: it %s %lld ms", what, (long long)(limit_us / KITH_MS));
-    lifecycle_stop(c, t, i, /* again= */ true, buf_cstr(&why));
+    lifecycle_stop(c, t, i, /* restart= */ true, buf_cstr(&why));
     i->abort_reason = i->run_ms ? "took too long" : "was not healthy for too long";
     buf_deinit(&why);
 }
 
-void exits_check_failed(struct context *c, struct turn *t, struct local *i, struct bytes output)
+void exits_on_check_failed(struct context *c, struct turn *t, struct local *i, struct bytes output)
 {
     const char *what = i->in_startup ? "failed its startup check" : "failed its liveness check";
     struct buf why = {0};
 
-    buf_printf(&why, "stops: it %s (%u in a row): " BYTES_FMT, what, i->vital.fails,
+    buf_printf(&why, "stops: it %s (%u in a row): " BYTES_FMT, what, i->liveness.fails,
                BYTES_ARG(output));
-    lifecycle_stop(c, t, i, /* again= */ true, buf_cstr(&why));
+    lifecycle_stop(c, t, i, /* restart= */ true, buf_cstr(&why));
     i->abort_reason = what;
     buf_deinit(&why);
 }

@@ -27,9 +27,9 @@ void exits_restart(struct locals *locals, struct context *c, struct turn *t, str
                    const char *how);
 
 /* For PHASE_UP. Stops the instance because its startup or liveness check reached the failure threshold. */
-void exits_check_failed(struct context *c, struct turn *t, struct local *i, struct bytes output);
+void exits_on_check_failed(struct context *c, struct turn *t, struct local *i, struct bytes output);
 /* Handles the exit of a process that was stopped for i->abort_reason. */
-void exits_aborted(struct locals *locals, struct context *c, struct turn *t, struct local *i);
+void exits_on_aborted(struct locals *locals, struct context *c, struct turn *t, struct local *i);
 
 /* Stops an instance that has been unhealthy for too long, or a job's run that exceeds its timeout. Returns the next
  * such deadline, or KITH_NEVER. */

@@ -14,21 +14,21 @@ static const struct volume *find_pooled_volume(const struct context *c, const st
 
 bool fencing_applies(const struct context *c, const struct local *i)
 {
-    VOLUME_USES_FOREACH (m, &c->catalog.volumes, c->catalog.volumes.pooled ? i->spec : NULL) {
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes, c->catalog.volumes.pooled_n ? i->spec : NULL) {
         if (find_pooled_volume(c, m))
             return true;
     }
     return false;
 }
 
-bool fencing_is_open(const struct context *c, const struct volume *v)
+bool fencing_is_pool_open(const struct context *c, const struct volume *v)
 {
     const struct ulid *generation = &v->pool.generation;
 
     if (!volume_is_pooled(v))
         return true;
-    for (size_t at = 0; at < c->pool.open.len; at += sizeof(generation->b)) {
-        if (memcmp(c->pool.open.data + at, generation->b, sizeof(generation->b)) == 0)
+    for (size_t at = 0; at < c->pool.open_generations.len; at += sizeof(generation->b)) {
+        if (memcmp(c->pool.open_generations.data + at, generation->b, sizeof(generation->b)) == 0)
             return true;
     }
     return false;
@@ -46,24 +46,25 @@ static kith_time volume_expiry_us(const struct context *c, const struct volume *
         return 0;
     if (!is_fenced(v))
         return LEASE_UNLIMITED;
-    return c->pool.fence <= v->pool.term ? c->pool.until_us : 0;
+    return c->pool.fence <= v->pool.term ? c->pool.lease_until_us : 0;
 }
 
-const char *fencing_awaits(const struct context *c, const struct turn *t, const struct volume *v)
+const char *fencing_wait_reason(const struct context *c, const struct turn *t,
+                                const struct volume *v)
 {
-    if (!fencing_is_open(c, v))
+    if (!fencing_is_pool_open(c, v))
         return ", whose pool is being opened; if that fails, `kith volumes` shows why";
     if (is_fenced(v) && volume_expiry_us(c, v) - t->boot_us < LEASE_TERM - LEASE_FRESH)
         return ", which needs a lease from a majority of the voters";
     return NULL;
 }
 
-bool fencing_forbids(const struct context *c, const struct turn *t, const struct volume *v)
+bool fencing_must_stop(const struct context *c, const struct turn *t, const struct volume *v)
 {
     if (!is_fenced(v))
         return false;
     /* After a daemon restart, kith-run enforces the previous lease until a new one is granted. */
-    if (!c->pool.until_us && t->now_us < c->started_us + LEASE_TERM)
+    if (!c->pool.lease_until_us && t->now_us < c->started_us + LEASE_TERM)
         return false;
     return t->boot_us >= volume_expiry_us(c, v) - LEASE_STOP_MARGIN;
 }
@@ -82,7 +83,7 @@ static kith_time instance_expiry_us(const struct context *c, const struct local 
     return until_us;
 }
 
-void fencing_begin(const struct context *c, struct local *i)
+void fencing_prepare_start(const struct context *c, struct local *i)
 {
     bool applies = fencing_applies(c, i);
 
@@ -94,14 +95,14 @@ void fencing_begin(const struct context *c, struct local *i)
     i->lease.sent_while_running = false;
 }
 
-void fencing_settle(const struct context *c, struct turn *t, struct local *i, kith_time *at_us)
+void fencing_reconcile(const struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
     if (i->phase == PHASE_IDLE || i->phase == PHASE_CLAIMING || !fencing_applies(c, i))
         return;
     kith_time until_us = instance_expiry_us(c, i);
     bool running = i->phase != PHASE_STARTING;
 
-    if (!c->pool.until_us && t->now_us < c->started_us + LEASE_TERM)
+    if (!c->pool.lease_until_us && t->now_us < c->started_us + LEASE_TERM)
         *at_us = kith_time_min(*at_us, c->started_us + LEASE_TERM);
     if (until_us != LEASE_UNLIMITED && t->boot_us < until_us - LEASE_STOP_MARGIN)
         *at_us = kith_time_min(*at_us, t->now_us + until_us - LEASE_STOP_MARGIN - t->boot_us);

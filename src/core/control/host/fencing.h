@@ -17,15 +17,16 @@ struct context;
 /* Whether the instance mounts a pooled volume. */
 bool fencing_applies(const struct context *c, const struct local *i);
 /* Whether this host has opened the volume's pool generation. Always true for a volume outside the pool. */
-bool fencing_is_open(const struct context *c, const struct volume *v);
+bool fencing_is_pool_open(const struct context *c, const struct volume *v);
 /* Returns why no instance may start on the volume now, as a suffix for "waits for the volume NAME", or NULL. */
-const char *fencing_awaits(const struct context *c, const struct turn *t, const struct volume *v);
+const char *fencing_wait_reason(const struct context *c, const struct turn *t,
+                                const struct volume *v);
 /* Whether the instances that use the volume must stop, because the lease is expiring. */
-bool fencing_forbids(const struct context *c, const struct turn *t, const struct volume *v);
+bool fencing_must_stop(const struct context *c, const struct turn *t, const struct volume *v);
 
 /* Sets the lease expiry in i->run, from the volumes and from `partition: quorum`. */
-void fencing_begin(const struct context *c, struct local *i);
-/* Sends lease renewals to kith-run. Lowers *at_us to when the result of fencing_forbids() may change. */
-void fencing_settle(const struct context *c, struct turn *t, struct local *i, kith_time *at_us);
+void fencing_prepare_start(const struct context *c, struct local *i);
+/* Sends lease renewals to kith-run. Lowers *at_us to when the result of fencing_must_stop() may change. */
+void fencing_reconcile(const struct context *c, struct turn *t, struct local *i, kith_time *at_us);
 
 #endif

@@ -24,7 +24,7 @@ uint32_t health_timeout_ms(const struct check_spec *check)
     return check->timeout_ms ? check->timeout_ms : (uint32_t)(HEALTH_TIMEOUT / KITH_MS);
 }
 
-void health_renew(struct health *h, kith_time now_us)
+void health_reset_counts(struct health *h, kith_time now_us)
 {
     h->passes = h->fails = 0;
     health_expedite(h, now_us);
@@ -51,7 +51,7 @@ static uint32_t at_least_one(uint32_t n)
 
 static kith_time interval_us(const struct check_spec *check)
 {
-    return check->every_ms ? check->every_ms * KITH_MS : HEALTH_EVERY;
+    return check->every_ms ? check->every_ms * KITH_MS : HEALTH_INTERVAL;
 }
 
 bool health_is_overdue(const struct health *h, const struct check_spec *check, kith_time now_us)
@@ -72,11 +72,11 @@ static kith_time jitter_us(const struct health *h, kith_time every_us)
     return rng_between(&rng, -every_us / 10, every_us / 10);
 }
 
-bool health_result(struct health *h, const struct check_spec *check, uint64_t number, bool ok,
-                   bool starting, kith_time now_us)
+bool health_apply_result(struct health *h, const struct check_spec *check, uint64_t number, bool ok,
+                         bool starting, kith_time now_us)
 {
     kith_time every_us = interval_us(check);
-    bool was = h->healthy;
+    bool was_healthy = h->healthy;
 
     if (!h->began || !h->pending || number != h->number)
         return false;
@@ -89,9 +89,9 @@ bool health_result(struct health *h, const struct check_spec *check, uint64_t nu
         h->healthy = false;
     if (starting && !h->healthy)
         every_us = kith_time_min(every_us, check->start_every_ms ? check->start_every_ms * KITH_MS
-                                                                 : HEALTH_QUICK);
+                                                                 : HEALTH_START_INTERVAL);
     else
         every_us += jitter_us(h, every_us);
     h->next_us = now_us + every_us;
-    return h->healthy != was;
+    return h->healthy != was_healthy;
 }

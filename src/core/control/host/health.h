@@ -14,10 +14,11 @@
 #include "core/wire/gen/service.h"
 #include "lib/base/time.h"
 
-#define HEALTH_QUICK   (100 * KITH_MS) /* between checks while starting, if `every` is not shorter */
-#define HEALTH_EVERY   (1 * KITH_SEC)  /* default interval */
-#define HEALTH_TIMEOUT (1 * KITH_SEC)
-#define HEALTH_LOST    (5 * KITH_SEC) /* after the timeout plus this, the result counts as lost */
+#define HEALTH_START_INTERVAL                                                                      \
+    (100 * KITH_MS) /* between checks while starting, if `every` is not shorter */
+#define HEALTH_INTERVAL (1 * KITH_SEC) /* default interval */
+#define HEALTH_TIMEOUT  (1 * KITH_SEC)
+#define HEALTH_LOST     (5 * KITH_SEC) /* after the timeout plus this, the result counts as lost */
 
 struct health {      /* zeroed: no process */
     uint64_t number; /* of the last check started */
@@ -33,7 +34,7 @@ struct health {      /* zeroed: no process */
 void health_begin(struct health *h, kith_time now_us); /* a process runs: the first check is due */
 void health_end(struct health *h);
 /* Call when the check has been replaced. Resets the counters, so that the new check must reach its own thresholds. */
-void health_renew(struct health *h, kith_time now_us);
+void health_reset_counts(struct health *h, kith_time now_us);
 /* Makes the next check due now, unless one is pending. */
 void health_expedite(struct health *h, kith_time now_us);
 /* If a check is due, marks it as pending and returns its number. Otherwise returns 0. */
@@ -43,7 +44,7 @@ uint32_t health_timeout_ms(const struct check_spec *check);
 /* Whether a check with a start period has failed for so long since the start that the instance is unhealthy. */
 bool health_is_overdue(const struct health *h, const struct check_spec *check, kith_time now_us);
 /* Applies a result. Returns true if `h->healthy` has changed. */
-bool health_result(struct health *h, const struct check_spec *check, uint64_t number, bool ok,
-                   bool starting, kith_time now_us);
+bool health_apply_result(struct health *h, const struct check_spec *check, uint64_t number, bool ok,
+                         bool starting, kith_time now_us);
 
 #endif

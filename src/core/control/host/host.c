@@ -50,9 +50,9 @@ static bool can_hand_over(const struct context *c, const struct service *s, cons
                           kith_time now_us)
 {
     return i->phase == PHASE_UP && i->state == INSTANCE_STATE_RUNNING && s &&
-           service_active(&c->catalog, s) && service_wants_slot(&c->catalog, s, &i->slot) &&
+           service_is_active(&c->catalog, s) && service_wants_slot(&c->catalog, s, &i->slot) &&
            i->slot.len == SLOT_ORDINAL_LEN && !hold_is_stateful(i->spec) &&
-           members_alive(c->catalog.members) > 1 && now_us < c->leaving_us + HOST_HANDOVER;
+           members_alive_count(c->catalog.members) > 1 && now_us < c->leaving_us + HOST_HANDOVER;
 }
 
 static enum fate decide_fate(const struct context *c, const struct turn *t, const struct local *i,
@@ -186,7 +186,7 @@ static void reset_backoff(const struct context *c, const struct turn *t, struct 
 
     if (t->now_us >= i->retry_us || !service_has_spec(s) || !rolling_has_update(c, s, i))
         return;
-    restart_forget(&i->history);
+    restart_reset_history(&i->exit_history);
     i->retry_us = t->now_us;
 }
 
@@ -197,7 +197,7 @@ static bool awaits_cluster_state(struct context *c, struct turn *t, struct local
     kith_time until_us = c->started_us + HOST_CATCH_UP;
 
     if (c->caught_up || t->now_us >= until_us || !i->known_at_start || !hold_is_stateful(i->spec) ||
-        members_alive(members) + members_dead(members) <= 1)
+        members_alive_count(members) + members_dead_count(members) <= 1)
         return false;
     *at_us = kith_time_min(*at_us, until_us);
     local_set_reason(i, "waits until another host confirms that its data is still current");
@@ -208,30 +208,30 @@ static bool awaits_cluster_state(struct context *c, struct turn *t, struct local
 static void try_start(struct place *place, struct locals *locals, struct context *c, struct turn *t,
                       struct local *i, kith_time *at_us)
 {
-    kith_time from_us = i->retry_us;
+    kith_time earliest_us = i->retry_us;
 
-    if (i->known_at_start && c->started_us + HOST_HOLD > from_us)
-        from_us = c->started_us + HOST_HOLD;
-    if (slot_handover_holds(c, i, t->now_us, &from_us) || t->now_us < from_us) {
-        *at_us = kith_time_min(*at_us, from_us);
+    if (i->known_at_start && c->started_us + HOST_RESTART_DELAY > earliest_us)
+        earliest_us = c->started_us + HOST_RESTART_DELAY;
+    if (slot_handover_blocks_start(c, i, t->now_us, &earliest_us) || t->now_us < earliest_us) {
+        *at_us = kith_time_min(*at_us, earliest_us);
         return;
     }
-    struct ulid before;
+    struct ulid previous_version;
 
     if (!local_load_spec(c, t, i))
         return;
-    if (rolling_fallback_version(c, t, i, &before)) {
-        local_load_version(t, i, &before);
+    if (rolling_fallback_version(c, t, i, &previous_version)) {
+        local_load_version(t, i, &previous_version);
         i->on_fallback = true;
     }
-    if (!i->spec || mounting_awaits(locals, c, t, i) || !host_needs_are_met(c, t, i, at_us) ||
-        mesh_use_awaits(c, t, i, at_us))
+    if (!i->spec || mounting_must_wait(locals, c, t, i) || !host_needs_are_met(c, t, i, at_us) ||
+        mesh_use_must_wait(c, t, i, at_us))
         return;
     if (awaits_cluster_state(c, t, i, at_us))
         return;
-    if (unsealing_awaits(c, t, i) || refuse_duplicate(locals, c, t, i))
+    if (unsealing_must_wait(c, t, i) || refuse_duplicate(locals, c, t, i))
         return;
-    if (attaching_awaits(locals, c, t, i))
+    if (attaching_must_wait(locals, c, t, i))
         return;
     if (find_slot_sibling(locals, i)) {
         local_set_reason(i, "waits until the previous instance of its slot has exited");
@@ -243,9 +243,9 @@ static void try_start(struct place *place, struct locals *locals, struct context
             lifecycle_begin(locals, c, t, i);
         return;
     }
-    if (preempting_awaits(locals, c, t, i))
+    if (preempting_must_wait(locals, c, t, i))
         return;
-    if (yield_awaits(&place->lost, c, t, i, at_us)) {
+    if (yield_must_delay_start(&place->lost, c, t, i, at_us)) {
         local_set_reason(
             i, "waits while the previous instance of its slot still responds without its daemon");
         local_write(c, t, i);
@@ -279,7 +279,7 @@ static void reconcile_idle(struct place *place, struct locals *locals, struct co
         if (!local_load_spec(c, t, i))
             return;
         i->done = false; /* or the last exit would count as the result of the next process */
-        restart_forget(&i->history);
+        restart_reset_history(&i->exit_history);
         i->retry_us = t->now_us;
         if (!admission_affinity_ok(locals, c, i) || !admission_admit(locals, c, i)) {
             lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_REFUSED);
@@ -327,8 +327,8 @@ static void reconcile_running(struct context *c, struct turn *t, struct local *i
         if (!is_successor_ready(c, t, i, at_us))
             break;
         i->being_replaced = false;
-        restart_forget(&i->history);
-        lifecycle_stop(c, t, i, /* again= */ true, why);
+        restart_reset_history(&i->exit_history);
+        lifecycle_stop(c, t, i, /* restart= */ true, why);
         break;
     case ROLLING_SIGNAL:
         i->values_hash = values_hash(&c->catalog, i->spec);
@@ -344,8 +344,8 @@ static void reconcile_running(struct context *c, struct turn *t, struct local *i
     }
     if (i->phase != PHASE_UP)
         return;
-    rendering_settle(c, t, i, at_us);
-    log_source_settle(c, t, i);
+    rendering_reconcile(c, t, i, at_us);
+    log_source_reconcile(c, t, i);
 }
 
 static void stop_instance(struct locals *locals, struct context *c, struct turn *t, struct local *i,
@@ -365,10 +365,10 @@ static void stop_instance(struct locals *locals, struct context *c, struct turn 
         break;
     case PHASE_UP:
         if (!in_order || !s || host_order_may_stop(c, s))
-            lifecycle_leave(c, t, i, why);
+            lifecycle_stop_unwanted(c, t, i, why);
         break;
     case PHASE_ENDING:
-        i->again = false;
+        i->will_restart = false;
         break;
     case PHASE_STARTING:
         fetching_cancel(t, i);
@@ -393,16 +393,16 @@ static void yield_slot(struct locals *locals, struct context *c, struct turn *t,
     else if (!placed)
         yield_cancel(c, t, i);
     else if (singleton_must_yield(c, i, p))
-        lifecycle_stop(c, t, i, /* again= */ false, "its slot moves to another host");
-    else if ((ulid_equal(&p->row.node, &c->self) ? yield_settle_local(locals, c, t, i, p, at_us)
-                                                 : yield_settle(c, t, i, p, at_us)) ||
+        lifecycle_stop(c, t, i, /* restart= */ false, "its slot moves to another host");
+    else if ((ulid_equal(&p->row.node, &c->self) ? yield_reconcile_local(locals, c, t, i, p, at_us)
+                                                 : yield_reconcile(c, t, i, p, at_us)) ||
              PLANTED(PLANT_ROWS_DECIDE))
-        lifecycle_stop(c, t, i, /* again= */ false, why);
+        lifecycle_stop(c, t, i, /* restart= */ false, why);
 }
 
 /* Whether the instance left data here when its slot moved. The data is removed or retained once the successor is
  * healthy (data_dirs.h). */
-static bool has_copy(const struct context *c, const struct local *i)
+static bool has_leftover_data(const struct context *c, const struct local *i)
 {
     const struct placement *p = local_placement(c, i);
 
@@ -419,7 +419,8 @@ static bool retire_instance(struct locals *locals, struct context *c, struct tur
     if (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING || local_own_placement(c, i) ||
         i->lease.releasing || c->leaving ||
         (s && s->known &&
-         (run_here_is_kept(locals, i) || run_here_is_witness(locals, c, t, i) || has_copy(c, i))))
+         (run_here_is_in_history(locals, i) || run_here_has_unused_grant(locals, c, t, i) ||
+          has_leftover_data(c, i))))
         return false;
     if (s && s->known && i->state != INSTANCE_STATE_REFUSED && t->now_us < until_us) {
         *at_us = kith_time_min(*at_us, until_us);
@@ -451,13 +452,13 @@ static enum fate reconcile_instance(struct place *place, struct locals *locals, 
 
     update_given_up(c, t, i);
     if (!i->run_ms)
-        slot_handover_offer(place, c, t, i, at_us);
+        slot_handover_plan_move(place, c, t, i, at_us);
     enum fate outcome = decide_fate(c, t, i, &why);
 
-    const char *forbidden = i->phase != PHASE_IDLE ? mounting_forbids(locals, c, t, i) : NULL;
+    const char *forbidden = i->phase != PHASE_IDLE ? mounting_stop_reason(locals, c, t, i) : NULL;
 
     if (forbidden && i->phase == PHASE_UP)
-        lifecycle_stop(c, t, i, /* again= */ false, forbidden);
+        lifecycle_stop(c, t, i, /* restart= */ false, forbidden);
     else if (forbidden && i->phase == PHASE_STARTING)
         fetching_cancel(t, i);
     else if (!forbidden && (outcome == FATE_RUN || outcome == FATE_YIELD))
@@ -484,32 +485,32 @@ static enum fate reconcile_instance(struct place *place, struct locals *locals, 
         stop_instance(locals, c, t, i, /* in_order= */ true, why);
         break;
     }
-    lease_settle(locals, c, t, i, at_us);
-    fencing_settle(c, t, i, at_us);
+    lease_reconcile(locals, c, t, i, at_us);
+    fencing_reconcile(c, t, i, at_us);
     return outcome;
 }
 
 /* Returns false if `i` was freed. */
-static bool settle_one(struct place *place, struct locals *locals, struct context *c,
-                       struct turn *t, struct local *i)
+static bool process_instance(struct place *place, struct locals *locals, struct context *c,
+                             struct turn *t, struct local *i)
 {
     kith_time at_us = KITH_NEVER;
     enum fate outcome = reconcile_instance(place, locals, c, t, i, &at_us);
 
-    run_here_review(locals, c, t, i);
+    run_here_report_skipped(locals, c, t, i);
     if (retire_instance(locals, c, t, i, &at_us))
         return false;
     data_dirs_tick(locals, c, t, i, &at_us);
     at_us = kith_time_min(at_us, exits_tick(c, t, i));
     at_us = kith_time_min(at_us, disk_limit_tick(t, i));
     lifecycle_tick(c, t, i);
-    i->at_us = kith_time_min(at_us, lifecycle_deadline(i));
+    i->deadline_us = kith_time_min(at_us, lifecycle_deadline(i));
     i->stable = local_is_stable(c, i, outcome == FATE_RUN);
     return true;
 }
 
-void host_settle(struct place *place, struct locals *locals, struct context *c, struct turn *t,
-                 bool all)
+void host_reconcile(struct place *place, struct locals *locals, struct context *c, struct turn *t,
+                    bool all)
 {
     kith_time handover_end_us = c->leaving_us + HOST_HANDOVER;
     kith_time at_us = c->leaving && t->now_us < handover_end_us ? handover_end_us : KITH_NEVER;
@@ -520,20 +521,21 @@ void host_settle(struct place *place, struct locals *locals, struct context *c, 
     c->locals_steady = false;
     if (all) {
         admit_placements(locals, c, t);
-        slot_handover_offer_jobs(place, c, t);
+        slot_handover_plan_jobs(place, c, t);
     }
     for (i = locals_first(locals); i; i = next) {
         next = TREE_NEXT(local_tree, &locals->tree, i);
-        if ((all || leaving || t->now_us >= i->at_us) && !settle_one(place, locals, c, t, i))
+        if ((all || leaving || t->now_us >= i->deadline_us) &&
+            !process_instance(place, locals, c, t, i))
             continue;
-        at_us = kith_time_min(at_us, i->at_us);
+        at_us = kith_time_min(at_us, i->deadline_us);
         all_stable = all_stable && i->stable;
     }
     c->locals_steady = all_stable;
-    locals->at_us = at_us;
+    locals->deadline_us = at_us;
 }
 
-bool host_idle(const struct locals *locals)
+bool host_is_idle(const struct locals *locals)
 {
     struct local *i;
 

@@ -9,46 +9,46 @@
 #include "core/control/services/edges.h"
 #include "core/control/stacks/start_order.h"
 
-static void set_wait_reason(struct local *i, const char *before)
+static void set_wait_reason(struct local *i, const char *prefix)
 {
     struct buf names = {0};
 
     for (uint32_t k = 0; k < i->waits_n; k++)
         buf_printf(&names, "%s" BYTES_FMT, k ? ", " : "", BYTES_ARG(i->waits[k]));
-    local_set_reason(i, "%s %s", before, buf_cstr(&names));
+    local_set_reason(i, "%s %s", prefix, buf_cstr(&names));
     buf_deinit(&names);
 }
 
 /* The dependency (depends_on) that this start has to wait for; NULL: none. */
-static const struct start_dependency *unmet_dependency(const struct context *c,
-                                                       const struct turn *t, const struct local *i,
-                                                       kith_time *at_us)
+static const struct start_dependency *find_unmet_dependency(const struct context *c,
+                                                            const struct turn *t,
+                                                            const struct local *i, kith_time *at_us)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
-    kith_time cold_until_us = c->started_us + START_ORDER_COLD;
+    kith_time cold_until_us = c->started_us + START_ORDER_BOOT_WAIT;
 
     if (!i->spec->depends_on_n || !s ||
         (ulid_equal(&i->ordered_spec, &i->spec_id) && i->ordered_stamp == s->row.restart_stamp))
         return NULL;
-    if (!ulid_equal(&i->spec_id, &i->found_spec))
+    if (!ulid_equal(&i->spec_id, &i->adopted_spec))
         return start_order_has_begun(s, &i->spec_id, &i->id)
                    ? NULL
-                   : start_order_unmet(&c->catalog, i->spec);
+                   : start_order_find_unmet(&c->catalog, i->spec);
     if (t->now_us >= cold_until_us)
         return NULL;
     *at_us = kith_time_min(*at_us, cold_until_us);
-    return start_order_unmet(&c->catalog, i->spec);
+    return start_order_find_unmet(&c->catalog, i->spec);
 }
 
 static bool check_depends_on(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
-    const struct start_dependency *d = unmet_dependency(c, t, i, at_us);
+    const struct start_dependency *d = find_unmet_dependency(c, t, i, at_us);
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
     if (d) {
         local_set_waits(i, &d->service, 1);
         local_set_reason(i, "waits for " BYTES_FMT " %s", BYTES_ARG(d->service),
-                         start_order_goal(d->condition));
+                         start_order_goal_text(d->condition));
         local_write(c, t, i);
     } else if (s) {
         i->ordered_spec = i->spec_id;
@@ -60,7 +60,7 @@ static bool check_depends_on(struct context *c, struct turn *t, struct local *i,
 bool host_needs_are_met(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
     arena_reset(&i->waits_mem);
-    i->waits_n = host_order_waits(c, i->spec, t->now_us, &i->waits_mem, &i->waits, at_us);
+    i->waits_n = host_order_list_unmet(c, i->spec, t->now_us, &i->waits_mem, &i->waits, at_us);
     if (i->waits_n) {
         set_wait_reason(i, "waits for");
         local_write(c, t, i);
@@ -77,7 +77,7 @@ static bool has_running_row(const struct catalog *c, const struct service *s)
     const struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (i->state == INSTANCE_STATE_RUNNING && instance_placed(c, i))
+        if (i->state == INSTANCE_STATE_RUNNING && instance_is_placed(c, i))
             return true;
     }
     return false;
@@ -87,24 +87,24 @@ static enum need_status status_of_need(const struct context *c, const struct edg
                                        kith_time now_us, kith_time *at_us)
 {
     /* Until then, rows of other hosts may be missing. */
-    kith_time sure_us = c->started_us + HOST_HOLD;
+    kith_time lost_at_us = c->started_us + HOST_RESTART_DELAY;
 
     /* A `held` edge would close a dependency cycle, and is not enforced. */
-    if (e->held || (e->to && (!service_must_keep_serving(&c->catalog, e->to) ||
-                              service_ready(&c->catalog, e->to, now_us, at_us))))
+    if (e->ignored || (e->to && (!service_must_keep_serving(&c->catalog, e->to) ||
+                                 service_is_ready(&c->catalog, e->to, now_us, at_us))))
         return NEED_AVAILABLE;
-    if (e->to && service_serving(&c->catalog, e->to))
+    if (e->to && service_count_serving(&c->catalog, e->to))
         return NEED_UNCERTAIN;
     if (e->to && has_running_row(&c->catalog, e->to) &&
-        e->to->healthy_changed_us + SERVICE_SETTLE > sure_us)
-        sure_us = e->to->healthy_changed_us + SERVICE_SETTLE;
-    if (now_us >= sure_us)
+        e->to->healthy_changed_us + SERVICE_STABLE_TIME > lost_at_us)
+        lost_at_us = e->to->healthy_changed_us + SERVICE_STABLE_TIME;
+    if (now_us >= lost_at_us)
         return NEED_LOST;
-    *at_us = kith_time_min(*at_us, sure_us);
+    *at_us = kith_time_min(*at_us, lost_at_us);
     return NEED_UNCERTAIN;
 }
 
-static bool waited_for(const struct local *i, struct bytes name)
+static bool is_waiting_for(const struct local *i, struct bytes name)
 {
     for (uint32_t k = 0; k < i->waits_n; k++) {
         if (bytes_equal(i->waits[k], name))
@@ -119,7 +119,7 @@ static bool could_start(const struct context *c, const struct local *i, kith_tim
 {
     struct arena mem = {0};
     const struct bytes *names;
-    uint32_t count = host_order_waits(c, i->spec, now_us, &mem, &names, at_us);
+    uint32_t count = host_order_list_unmet(c, i->spec, now_us, &mem, &names, at_us);
 
     arena_deinit(&mem);
     return count == 0;
@@ -137,7 +137,7 @@ static void check_need(const struct context *c, const struct turn *t, const stru
                        const struct edge_view *e, struct missing_needs *ret, kith_time *at_us)
 {
     enum need_status status = status_of_need(c, e, t->now_us, at_us);
-    bool waited = waited_for(i, e->name);
+    bool waited = is_waiting_for(i, e->name);
     bool restarts = waited && e->on_loss == ON_LOSS_RESTART;
 
     if (!restarts && status != NEED_LOST && !(waited && status == NEED_UNCERTAIN))
@@ -159,7 +159,7 @@ static void stop_for_need(struct context *c, struct turn *t, struct local *i,
         buf_printf(&why, "stops until " BYTES_FMT " is back", BYTES_ARG(m->stops_for));
     else
         buf_printf(&why, "restarts because " BYTES_FMT " is back", BYTES_ARG(m->restarts_for));
-    lifecycle_stop(c, t, i, /* again= */ true, buf_cstr(&why));
+    lifecycle_stop(c, t, i, /* restart= */ true, buf_cstr(&why));
     buf_deinit(&why);
 }
 

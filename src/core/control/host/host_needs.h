@@ -5,9 +5,9 @@
  * does what `on_loss` specifies for that edge. Each host decides for its own instances, from its own view.
  *
  * A service is lost when none of its instances serves. If the host of a healthy instance is only considered dead, that
- * must first last for SERVICE_SETTLE. The service is back when a dependent instance could start (service_ready());
- * between these two states nothing changes. One-time work, and a service that sleeps until it is called, are never
- * lost.
+ * must first last for SERVICE_STABLE_TIME. The service is back when a dependent instance could start
+ * (service_is_ready()); between these two states nothing changes. One-time work, and a service that sleeps until it is
+ * called, are never lost.
  *
  * An instance's row records what it waits for, so a restarted daemon continues from there.
  */

@@ -3,9 +3,9 @@
 #include "core/control/catalog/service_status.h"
 #include "lib/base/plant.h"
 
-uint32_t host_order_waits(const struct context *c, const struct service_spec *spec,
-                          kith_time now_us, struct arena *mem, const struct bytes **ret_names,
-                          kith_time *at_us)
+uint32_t host_order_list_unmet(const struct context *c, const struct service_spec *spec,
+                               kith_time now_us, struct arena *mem, const struct bytes **ret_names,
+                               kith_time *at_us)
 {
     const struct service *self = catalog_find(&c->catalog, spec->name);
     struct bytes *names = arena_array(mem, spec->needs_n, sizeof(*names));
@@ -19,7 +19,7 @@ uint32_t host_order_waits(const struct context *c, const struct service_spec *sp
 
         if (need && self && graph_edge_state(c->catalog.graph, &self->id, &need->id) == GRAPH_HELD)
             continue; /* an edge that would close a cycle is reported but not enforced */
-        if (!need || !service_ready(&c->catalog, need, now_us, at_us))
+        if (!need || !service_is_ready(&c->catalog, need, now_us, at_us))
             names[count++] = arena_bytes(mem, spec->needs[k]);
     }
     return count;
@@ -28,7 +28,7 @@ uint32_t host_order_waits(const struct context *c, const struct service_spec *sp
 /* Whether the dependent service has a running instance that must stop. */
 static bool is_stopping(const struct context *c, const struct service *dependent)
 {
-    bool all = c->halting || c->leaving || !service_active(&c->catalog, dependent);
+    bool all_stop = c->halting || c->leaving || !service_is_active(&c->catalog, dependent);
     struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(dependent)) {
@@ -37,7 +37,7 @@ static bool is_stopping(const struct context *c, const struct service *dependent
             continue;
         struct slot slot = instance_slot(i);
 
-        if (all || i->yields || !service_wants_slot(&c->catalog, dependent, &slot))
+        if (all_stop || i->yields || !service_wants_slot(&c->catalog, dependent, &slot))
             return true;
     }
     return false;

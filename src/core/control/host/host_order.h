@@ -9,9 +9,9 @@
 
 /* Lists the needed services that are not ready, in the order of the specification, allocated in mem. Returns their
  * number. Lowers *at_us to when the result may change without an event. */
-uint32_t host_order_waits(const struct context *c, const struct service_spec *spec,
-                          kith_time now_us, struct arena *mem, const struct bytes **ret_names,
-                          kith_time *at_us);
+uint32_t host_order_list_unmet(const struct context *c, const struct service_spec *spec,
+                               kith_time now_us, struct arena *mem, const struct bytes **ret_names,
+                               kith_time *at_us);
 bool host_order_may_stop(const struct context *c, const struct service *s);
 
 #endif

@@ -10,7 +10,7 @@
 #include "core/control/services/own_users.h"
 #include "core/control/services/values.h"
 
-const struct bound_port *launch_port(const struct local *i, struct bytes name)
+const struct bound_port *launch_find_port(const struct local *i, struct bytes name)
 {
     for (uint32_t k = 0; k < i->ports_n; k++) {
         if (bytes_equal(i->ports[k].name, name))
@@ -25,7 +25,7 @@ static uint16_t choose_port(struct locals *locals, const struct turn *t, const s
                             const struct port_spec *spec)
 {
     struct ports *ports = &locals->ports;
-    const struct bound_port *previous = launch_port(i, spec->name);
+    const struct bound_port *previous = launch_find_port(i, spec->name);
 
     if (attaching_has_namespace(i->spec) && (spec->inside || spec->port))
         return spec->inside ? spec->inside : spec->port;
@@ -59,16 +59,16 @@ bool launch_choose_ports(struct locals *locals, const struct turn *t, struct loc
     return ok;
 }
 
-struct values launch_values(const struct context *c, const struct local *i)
+struct values launch_get_values(const struct context *c, const struct local *i)
 {
     return (struct values){
         .catalog = &c->catalog,
         .mesh = c->mesh,
         .mesh_ipv4 = i->network.address ? range_mesh(c->network->range) : 0,
         .bus = &c->bus,
-        .place = &c->token_scope,
+        .token_origin = &c->token_scope,
         .token_key = &c->token_key,
-        .token_ms = i->token_ms,
+        .token_ms = i->token_created_ms,
         .service = i->spec ? i->spec->name : (struct bytes){0},
         .addr = rebind_bound_addr(c, i),
         .ports = i->ports,
@@ -79,8 +79,8 @@ struct values launch_values(const struct context *c, const struct local *i)
     };
 }
 
-struct hook_spec launch_hook(const struct values *v, const struct hook_spec *hook,
-                             struct arena *mem)
+struct hook_spec launch_resolve_hook(const struct values *v, const struct hook_spec *hook,
+                                     struct arena *mem)
 {
     struct bytes *argv = arena_array(mem, hook->argv_n, sizeof(*argv));
 
@@ -94,7 +94,7 @@ struct hook_spec launch_hook(const struct values *v, const struct hook_spec *hoo
 void launch_resolve(struct context *c, struct local *i)
 {
     const struct service_spec *spec = i->spec;
-    struct values v = launch_values(c, i);
+    struct values v = launch_get_values(c, i);
     struct buf slot = {0};
 
     arena_reset(&i->run_mem);
@@ -127,14 +127,14 @@ void launch_resolve(struct context *c, struct local *i)
         .argv_n = spec->argv_n,
         .env = env,
         .env_n = env_n,
-        .user = own_users_text(spec, &i->run_mem),
+        .user = own_users_format(spec, &i->run_mem),
         .stop = stopping_policy(spec),
         .limits = spec->limits,
-        .before_start = launch_hook(&v, &spec->before_start, &i->run_mem),
-        .before_stop = launch_hook(&v, &spec->before_stop, &i->run_mem),
+        .before_start = launch_resolve_hook(&v, &spec->before_start, &i->run_mem),
+        .before_stop = launch_resolve_hook(&v, &spec->before_stop, &i->run_mem),
         .container = spec->container,
         .artifact = spec->artifact,
-        .network = attaching_start(c, i),
+        .network = attaching_get_settings(c, i),
     };
     i->run.container.in_stack = spec->stack.name.len > 0;
     if (attaching_has_namespace(spec) && !spec->container.hostname.len)

@@ -12,12 +12,12 @@ struct context;
 /* Reserves a port for each port in the specification. If none is free, sets the instance's reason and returns false. */
 bool launch_choose_ports(struct locals *locals, const struct turn *t, struct local *i);
 /* Returns the instance's port of this name, or NULL. */
-const struct bound_port *launch_port(const struct local *i, struct bytes name);
+const struct bound_port *launch_find_port(const struct local *i, struct bytes name);
 /* Returns the current values of the instance's variables. */
-struct values launch_values(const struct context *c, const struct local *i);
+struct values launch_get_values(const struct context *c, const struct local *i);
 /* Returns a copy of the hook with its variables resolved, allocated in mem. */
-struct hook_spec launch_hook(const struct values *v, const struct hook_spec *hook,
-                             struct arena *mem);
+struct hook_spec launch_resolve_hook(const struct values *v, const struct hook_spec *hook,
+                                     struct arena *mem);
 /* Fills in i->run, with all variables resolved: before a start, and when it was found running after a restart of the
  * daemon. */
 void launch_resolve(struct context *c, struct local *i);

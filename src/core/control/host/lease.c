@@ -36,9 +36,9 @@ static struct lease_view read_lease(const struct context *c, const struct local 
     return ret;
 }
 
-static bool uses_names(const struct context *c)
+static bool has_name_leases(const struct context *c)
 {
-    return members_feature(c->catalog.members) >= FEATURE_NAME_LEASES &&
+    return members_feature_level(c->catalog.members) >= FEATURE_NAME_LEASES &&
            !PLANTED(PLANT_NO_NAME_LEASE);
 }
 
@@ -48,21 +48,21 @@ static struct lease_view read_name_lease(const struct context *c, struct local *
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
     if (s && s->known)
-        i->lease.name = leases_name_id(s->row.name);
-    else if (ulid_is_zero(&i->lease.name))
-        i->lease.name = leases_name_id(i->spec->name);
-    return uses_names(c) ? read_lease(c, i, &i->lease.name) : (struct lease_view){0};
+        i->lease.name_id = leases_name_id(s->row.name);
+    else if (ulid_is_zero(&i->lease.name_id))
+        i->lease.name_id = leases_name_id(i->spec->name);
+    return has_name_leases(c) ? read_lease(c, i, &i->lease.name_id) : (struct lease_view){0};
 }
 
-static uint64_t next_name_number(const struct context *c, const struct lease_view *named)
+static uint64_t next_name_number(const struct context *c, const struct lease_view *by_name)
 {
-    return uses_names(c) ? named->row.number + 1 : 0;
+    return has_name_leases(c) ? by_name->row.number + 1 : 0;
 }
 
 /* Whether another instance may still be running under this lease. */
-static bool is_held_by_other(const struct turn *t, const struct lease_view *held)
+static bool is_held_by_other(const struct turn *t, const struct lease_view *current)
 {
-    return !held->ours && t->now_us < held->expired_us && !PLANTED(PLANT_LEASE_TAKEN);
+    return !current->ours && t->now_us < current->expired_us && !PLANTED(PLANT_LEASE_TAKEN);
 }
 
 /* An unanswered request is repeated unchanged, so that its timestamp identifies the grant whichever copy succeeds.
@@ -85,19 +85,21 @@ static void request_lease(struct locals *locals, const struct turn *t, struct lo
     }
     if (t->now_us >= l->retry_us) {
         l->retry_us = t->now_us + LEASE_RETRY;
-        l->send_due = locals->claims = true;
+        l->send_due = locals->has_requests = true;
     }
-    kith_time old_us = t->now_us + l->request.asked_us + LEASE_FRESH - t->boot_us;
+    kith_time stale_at_us = t->now_us + l->request.asked_us + LEASE_FRESH - t->boot_us;
 
-    *at_us = kith_time_min(*at_us, kith_time_min(l->retry_us, old_us));
+    *at_us = kith_time_min(*at_us, kith_time_min(l->retry_us, stale_at_us));
 }
 
 /* ---- start ---- */
 
-static bool is_granted(const struct turn *t, const struct lease *l, const struct lease_view *held)
+static bool is_granted(const struct turn *t, const struct lease *l,
+                       const struct lease_view *current)
 {
-    return l->step == LEASE_ACQUIRING && held->ours && held->row.number == l->request.number &&
-           held->row.asked_us == l->request.asked_us && held->row.fence == l->request.fence &&
+    return l->step == LEASE_ACQUIRING && current->ours &&
+           current->row.number == l->request.number &&
+           current->row.asked_us == l->request.asked_us && current->row.fence == l->request.fence &&
            t->boot_us < l->request.asked_us + LEASE_FRESH;
 }
 
@@ -113,14 +115,14 @@ static void set_quorum_reason(const struct context *c, struct local *i)
 }
 
 static void report_wait(struct context *c, struct turn *t, struct local *i,
-                        const struct lease_view *held)
+                        const struct lease_view *current)
 {
-    if (i->lease.awaits)
+    if (i->lease.awaits_previous)
         local_set_reason(i,
                          "waits until the previous instance of its slot on " BYTES_FMT
                          " has exited, or its lease has expired",
-                         BYTES_ARG(node_name(&c->catalog, &held->row.node)));
-    else if (t->now_us >= i->lease.since_us + LEASE_QUIET)
+                         BYTES_ARG(node_name(&c->catalog, &current->row.node)));
+    else if (t->now_us >= i->lease.since_us + LEASE_REPORT_DELAY)
         set_quorum_reason(c, i);
     else
         return; /* a grant usually takes milliseconds, which is not worth a row write */
@@ -129,11 +131,12 @@ static void report_wait(struct context *c, struct turn *t, struct local *i,
 
 /* Higher than any earlier fencing number, including those of a removed service of the same name. */
 static uint64_t next_fence(const struct turn *t, const struct local *i,
-                           const struct lease_view *held, const struct lease_view *named)
+                           const struct lease_view *current, const struct lease_view *by_name)
 {
     uint64_t now_ms = t->wall_us > 0 ? (uint64_t)(t->wall_us / KITH_MS) : 0;
-    uint64_t from = now_ms + realm_rows_fence(t->state, i->spec->name);
-    uint64_t last = held->row.fence > named->row.fence ? held->row.fence : named->row.fence;
+    uint64_t from = now_ms + realm_fence_offset(t->state, i->spec->name);
+    uint64_t last =
+        current->row.fence > by_name->row.fence ? current->row.fence : by_name->row.fence;
 
     return last >= from ? last + 1 : from;
 }
@@ -151,28 +154,28 @@ bool lease_may_start(struct locals *locals, struct context *c, struct turn *t, s
                      kith_time *at_us)
 {
     struct lease *l = &i->lease;
-    struct lease_view held = read_lease(c, i, &i->service), named = read_name_lease(c, i);
-    const struct lease_view *awaited = is_held_by_other(t, &held) ? &held : &named;
+    struct lease_view current = read_lease(c, i, &i->service), by_name = read_name_lease(c, i);
+    const struct lease_view *awaited = is_held_by_other(t, &current) ? &current : &by_name;
 
-    if (is_granted(t, l, &held)) {
+    if (is_granted(t, l, &current)) {
         l->step = LEASE_IDLE; /* a grant is good for one start */
-        l->awaits = l->lapsed = false;
-        l->until_us = held.row.asked_us + LEASE_TERM;
-        l->fence = held.row.fence;
+        l->awaits_previous = l->lapsed = false;
+        l->until_us = current.row.asked_us + LEASE_TERM;
+        l->fence = current.row.fence;
         return true;
     }
     /* This instance has no process, so only another holder must be waited for. */
-    l->awaits = is_held_by_other(t, awaited);
-    if (l->awaits) {
+    l->awaits_previous = is_held_by_other(t, awaited);
+    if (l->awaits_previous) {
         *at_us = kith_time_min(*at_us, awaited->expired_us);
     } else {
         struct lease_row want = {.node = c->self,
                                  .instance = i->id,
-                                 .number = held.row.number + 1,
-                                 .fence = next_fence(t, i, &held, &named),
+                                 .number = current.row.number + 1,
+                                 .fence = next_fence(t, i, &current, &by_name),
                                  .lasts_ms = max_lifetime_ms(i->spec)};
 
-        request_lease(locals, t, i, LEASE_ACQUIRING, &want, next_name_number(c, &named), at_us);
+        request_lease(locals, t, i, LEASE_ACQUIRING, &want, next_name_number(c, &by_name), at_us);
     }
     report_wait(c, t, i, awaited);
     return false;
@@ -190,7 +193,7 @@ static void extend_term(const struct context *c, struct turn *t, struct local *i
         return;
     i->lease.until_us = until_us;
     i->lease.fence = row->fence;
-    if (fencing_applies(c, i)) /* fencing_settle() sends the earliest of all expiries */
+    if (fencing_applies(c, i)) /* fencing_reconcile() sends the earliest of all expiries */
         return;
     effects_add(t->out, &(struct effect){
                             .kind = EFFECT_LEASE,
@@ -209,19 +212,19 @@ static void renew_lease(struct locals *locals, const struct context *c, struct t
         *at_us = kith_time_min(*at_us, t->now_us + left_us);
         return;
     }
-    struct lease_view named = read_name_lease(c, i);
+    struct lease_view by_name = read_name_lease(c, i);
 
     want.number++;
-    if (is_held_by_other(t, &named))
-        *at_us = kith_time_min(*at_us, named.expired_us);
+    if (is_held_by_other(t, &by_name))
+        *at_us = kith_time_min(*at_us, by_name.expired_us);
     else
-        request_lease(locals, t, i, LEASE_RENEWING, &want, next_name_number(c, &named), at_us);
+        request_lease(locals, t, i, LEASE_RENEWING, &want, next_name_number(c, &by_name), at_us);
 }
 
 /* A run of a job that is stopped for its lease has failed. */
 static void stop_for_lease(struct context *c, struct turn *t, struct local *i, const char *why)
 {
-    lifecycle_stop(c, t, i, /* again= */ i->run_ms != 0, why);
+    lifecycle_stop(c, t, i, /* restart= */ i->run_ms != 0, why);
     if (i->run_ms)
         i->abort_reason = EXITS_LEASE_LOST;
 }
@@ -230,17 +233,17 @@ static void maintain_lease(struct locals *locals, struct context *c, struct turn
                            struct local *i, kith_time *at_us)
 {
     struct lease *l = &i->lease;
-    struct lease_view held = read_lease(c, i, &i->service);
+    struct lease_view current = read_lease(c, i, &i->service);
 
     if (l->lapsed) /* final, since kith-run may be stopping the process too */
         return;
-    if (held.row.number && !held.ours) {
+    if (current.row.number && !current.ours) {
         if (i->phase == PHASE_UP)
             stop_for_lease(c, t, i, "another instance holds the lease of its slot");
         return;
     }
-    if (held.ours)
-        renew_lease(locals, c, t, i, &held.row, at_us);
+    if (current.ours)
+        renew_lease(locals, c, t, i, &current.row, at_us);
     if (i->phase != PHASE_UP || !l->until_us)
         return;
     kith_time left_us = l->until_us - LEASE_STOP_MARGIN - t->boot_us;
@@ -258,30 +261,31 @@ static void release_lease(struct locals *locals, struct context *c, struct turn 
                           kith_time *at_us)
 {
     struct lease *l = &i->lease;
-    struct lease_view held = read_lease(c, i, &i->service), named = read_name_lease(c, i);
-    struct lease_row want = held.ours ? held.row : named.row;
+    struct lease_view current = read_lease(c, i, &i->service), by_name = read_name_lease(c, i);
+    struct lease_row want = current.ours ? current.row : by_name.row;
 
-    if (!held.ours && !named.ours) {
+    if (!current.ours && !by_name.ours) {
         l->step = LEASE_IDLE;
         l->releasing = false;
         return;
     }
-    want.number = held.ours ? want.number + 1 : 0; /* the first row is deleted with its service */
+    want.number =
+        current.ours ? want.number + 1 : 0; /* the first row is deleted with its service */
     want.ended = true;
-    request_lease(locals, t, i, LEASE_RELEASING, &want, named.ours ? named.row.number + 1 : 0,
+    request_lease(locals, t, i, LEASE_RELEASING, &want, by_name.ours ? by_name.row.number + 1 : 0,
                   at_us);
     l->releasing = t->now_us < l->since_us + LEASE_RELEASE_TIMEOUT;
 }
 
-void lease_settle(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                  kith_time *at_us)
+void lease_reconcile(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                     kith_time *at_us)
 {
     if (!lease_is_needed(i))
         return;
     if (i->phase != PHASE_IDLE) {
         maintain_lease(locals, c, t, i, at_us);
     } else if (i->state != INSTANCE_STATE_PENDING) {
-        i->lease.awaits = false;
+        i->lease.awaits_previous = false;
         i->lease.until_us = 0;
         release_lease(locals, c, t, i, at_us);
     }

@@ -26,13 +26,13 @@
 struct local;
 struct locals;
 
-#define LEASE_TERM        (12 * KITH_SEC) /* longer than a daemon restart takes */
-#define LEASE_RENEW       (3 * KITH_SEC)
-#define LEASE_FRESH       (4 * KITH_SEC)  /* a grant for an older request does not allow a start */
-#define LEASE_RETRY       (500 * KITH_MS) /* interval for repeating an unanswered request */
-#define LEASE_STOP_MARGIN (200 * KITH_MS) /* the instance is stopped this long before the expiry */
-#define LEASE_QUIET       (1 * KITH_SEC)  /* a shorter wait is not shown in the instance's row */
-#define LEASE_KILL_MARGIN (1 * KITH_SEC)  /* time to kill all processes after the grace period */
+#define LEASE_TERM         (12 * KITH_SEC) /* longer than a daemon restart takes */
+#define LEASE_RENEW        (3 * KITH_SEC)
+#define LEASE_FRESH        (4 * KITH_SEC)  /* a grant for an older request does not allow a start */
+#define LEASE_RETRY        (500 * KITH_MS) /* interval for repeating an unanswered request */
+#define LEASE_STOP_MARGIN  (200 * KITH_MS) /* the instance is stopped this long before the expiry */
+#define LEASE_REPORT_DELAY (1 * KITH_SEC)  /* a shorter wait is not shown in the instance's row */
+#define LEASE_KILL_MARGIN  (1 * KITH_SEC)  /* time to kill all processes after the grace period */
 /* A stopping daemon waits this long for a release to be decided. */
 #define LEASE_RELEASE_TIMEOUT (3 * KITH_SEC)
 
@@ -42,7 +42,7 @@ bool lease_may_start(struct locals *locals, struct context *c, struct turn *t, s
                      kith_time *at_us);
 /* Renews the lease while a process runs, stops the process before the lease expires, and releases the lease
  * afterwards. Lowers *at_us to when to call again. */
-void lease_settle(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                  kith_time *at_us);
+void lease_reconcile(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                     kith_time *at_us);
 
 #endif

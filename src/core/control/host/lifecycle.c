@@ -45,7 +45,7 @@ void lifecycle_set_idle(struct locals *locals, struct context *c, struct turn *t
     i->state = state;
     i->pid = 0;
     i->waits_n = 0;
-    i->again = false;
+    i->will_restart = false;
     i->ended_us = t->now_us;
     local_write(c, t, i);
 }
@@ -54,15 +54,15 @@ static void start_process(struct context *c, struct turn *t, struct local *i)
 {
     struct arena mem = {0};
 
-    rebind_begin(i);
+    rebind_use_current_addr(i);
     app_token_renew(c, t, i);
     launch_resolve(c, i);
-    if (!unsealing_begin(c, t, i, &mem)) { /* a secret became unavailable during the port check */
+    if (!unsealing_decrypt(c, t, i, &mem)) { /* a secret became unavailable during the port check */
         arena_deinit(&mem);
         return;
     }
-    rendering_begin(c, i, &mem);
-    log_source_begin(c, i);
+    rendering_prepare_start(c, i, &mem);
+    log_source_prepare_start(c, i);
     data_dirs_prepare_start(c, i, &i->run);
     mounting_resolve(c, i);
     if (i->run.container.in_stack && !i->run_ms)
@@ -70,7 +70,7 @@ static void start_process(struct context *c, struct turn *t, struct local *i)
             version_oldest_equivalent(t->state, &i->service, &i->spec_id, /* checks= */ false);
     i->run.ports = i->ports;
     i->run.ports_n = i->ports_n;
-    fencing_begin(c, i);
+    fencing_prepare_start(c, i);
     i->values_hash = values_hash(&c->catalog, i->spec);
     i->phase = PHASE_STARTING;
     i->fetching = FETCHING_NONE;
@@ -89,7 +89,7 @@ static void start_process(struct context *c, struct turn *t, struct local *i)
     effects_add(t->out, &(struct effect){
                             .kind = EFFECT_START, .wait = state_token(t->state), .start = i->run});
     i->run.files_n = 0; /* the files are allocated in mem */
-    unsealing_end(i);
+    unsealing_wipe(i);
     arena_deinit(&mem);
 }
 
@@ -125,8 +125,8 @@ static bool is_fixed(const struct local *i, uint16_t port)
     return false;
 }
 
-void lifecycle_claimed(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                       const struct event_claimed *e)
+void lifecycle_on_ports_checked(struct locals *locals, struct context *c, struct turn *t,
+                                struct local *i, const struct event_claimed *e)
 {
     if (i->phase != PHASE_CLAIMING)
         return;
@@ -141,9 +141,9 @@ void lifecycle_claimed(struct locals *locals, struct context *c, struct turn *t,
         ports_avoid(&locals->ports, e->ports[k].port, t->now_us);
     }
     if (!e->ports_n && i->state == INSTANCE_STATE_PENDING && !c->leaving && !c->halting &&
-        !mounting_awaits(locals, c, t, i))
+        !mounting_must_wait(locals, c, t, i))
         start_process(c, t, i);
-    /* Otherwise host_settle() decides again. */
+    /* Otherwise host_reconcile() decides again. */
 }
 
 /* Includes how the previous process exited, which would otherwise be visible only between two starts. */
@@ -152,7 +152,7 @@ static void set_started_reason(struct local *i, const char *how)
     struct buf before = {0};
 
     exits_print(&before, i);
-    if (i->history.count)
+    if (i->exit_history.count)
         local_set_reason(i, "%s; before that it %s", how, buf_cstr(&before));
     else
         local_set_reason(i, "%s", how);
@@ -169,7 +169,8 @@ static bool runs_elsewhere(const struct context *c, const struct local *i)
         return false;
     INSTANCES_FOREACH (other, service_instances(s)) {
         if (!ulid_equal(instance_node(other), &c->self) && !other->young &&
-            instance_healthy(&c->catalog, other) && ulid_equal(instance_spec(other), &i->spec_id))
+            instance_is_healthy(&c->catalog, other) &&
+            ulid_equal(instance_spec(other), &i->spec_id))
             return true;
     }
     return false;
@@ -218,8 +219,8 @@ static void report_fetching(struct context *c, struct turn *t, struct local *i,
     local_write(c, t, i);
 }
 
-void lifecycle_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                       const struct event_started *e)
+void lifecycle_on_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                          const struct event_started *e)
 {
     if (i->phase != PHASE_STARTING)
         return;
@@ -228,7 +229,7 @@ void lifecycle_started(struct locals *locals, struct context *c, struct turn *t,
         return;
     }
     if (!e->by_host || !ulid_is_zero(&e->aside))
-        data_dirs_started(locals, c, t, i, e);
+        data_dirs_on_started(locals, c, t, i, e);
     if (!e->pid) {
         handle_start_failure(locals, c, t, i, e);
         return;
@@ -244,33 +245,33 @@ void lifecycle_started(struct locals *locals, struct context *c, struct turn *t,
     local_write(c, t, i);
 }
 
-void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                      const struct event_exited *e)
+void lifecycle_on_exited(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                         const struct event_exited *e)
 {
     struct buf how = {0};
-    enum phase was = i->phase;
+    enum phase old_phase = i->phase;
 
-    if (was == PHASE_IDLE || was == PHASE_CLAIMING)
+    if (old_phase == PHASE_IDLE || old_phase == PHASE_CLAIMING)
         return;
     i->exit_status = e->exit_status;
     i->out_of_memory = e->ran_out;
     checking_end(i);
     local_delete_intent(t, i);
     exits_print(&how, i);
-    if (was != PHASE_ENDING && e->lapsed && i->run_ms) {
+    if (old_phase != PHASE_ENDING && e->lapsed && i->run_ms) {
         i->abort_reason = EXITS_LEASE_LOST;
-        exits_aborted(locals, c, t, i);
-    } else if (was != PHASE_ENDING && e->lapsed) {
+        exits_on_aborted(locals, c, t, i);
+    } else if (old_phase != PHASE_ENDING && e->lapsed) {
         local_set_reason(i, "its lease expired while this daemon was down");
         lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
-    } else if (was != PHASE_ENDING) {
+    } else if (old_phase != PHASE_ENDING) {
         c->counts.instances_ended++;
         exits_apply_policy(locals, c, t, i, buf_cstr(&how));
-    } else if (i->again && i->abort_reason) {
-        exits_aborted(locals, c, t, i);
-    } else if (i->again) {
+    } else if (i->will_restart && i->abort_reason) {
+        exits_on_aborted(locals, c, t, i);
+    } else if (i->will_restart) {
         i->phase = PHASE_IDLE;
-        i->again = false;
+        i->will_restart = false;
         i->state = INSTANCE_STATE_PENDING;
         i->pid = 0;
         i->restarts++;
@@ -307,7 +308,7 @@ static void resume_running(struct context *c, struct turn *t, struct local *i, c
 {
     i->phase = PHASE_UP;
     i->state = INSTANCE_STATE_RUNNING; /* only a running instance has its signal delayed */
-    i->again = i->unwanted = false;
+    i->will_restart = i->unwanted = false;
     i->signal_us = 0;
     checking_resume(i, t->now_us);
     local_set_reason(i, "keeps running: %s", why);
@@ -324,46 +325,48 @@ void lifecycle_cancel_stop(struct context *c, struct turn *t, struct local *i)
 static bool try_cancel_restart(struct context *c, struct turn *t, struct local *i)
 {
     const char *why =
-        i->again && !i->abort_reason && !i->waits_n ? rolling_cancel_reason(c, t, i) : NULL;
+        i->will_restart && !i->abort_reason && !i->waits_n ? rolling_cancel_reason(c, t, i) : NULL;
 
     if (why)
         resume_running(c, t, i, why);
     return why != NULL;
 }
 
-void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool again, const char *why)
+void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool restart,
+                    const char *why)
 {
     struct stop_policy stop = stopping_policy(i->spec);
     kith_time signal_us = draining_begin(c, t, i);
 
     i->phase = PHASE_ENDING;
     i->state = INSTANCE_STATE_STOPPING;
-    i->again = again;
+    i->will_restart = restart;
     i->abort_reason = NULL;
     i->unwanted = false;
     i->final_state = 0;
     i->killed = false;
     i->signal_us = signal_us;
-    i->kill_us = (i->drain_us ? i->drain_us : signal_us) + (stop.grace_ms + hook_ms(i)) * KITH_MS;
+    i->kill_us = (i->drain_until_us ? i->drain_until_us : signal_us) +
+                 (stop.grace_ms + hook_ms(i)) * KITH_MS;
     checking_end(i);
     local_set_reason(i, "%s", why);
     local_write(c, t, i);
     catalog_set_lingering(&c->catalog, &c->self, &i->id, /* on= */ signal_us > t->now_us);
-    if (signal_us == t->now_us && !draining_waits(t, i))
+    if (signal_us == t->now_us && !draining_poll_requests(t, i))
         send_stop_signal(t, i);
 }
 
 void lifecycle_restart_now(struct context *c, struct turn *t, struct local *i, const char *why)
 {
-    lifecycle_stop(c, t, i, /* again= */ true, why);
+    lifecycle_stop(c, t, i, /* restart= */ true, why);
     catalog_set_lingering(&c->catalog, &c->self, &i->id, /* on= */ false);
     if (i->signal_us)
         send_stop_signal(t, i);
 }
 
-void lifecycle_leave(struct context *c, struct turn *t, struct local *i, const char *why)
+void lifecycle_stop_unwanted(struct context *c, struct turn *t, struct local *i, const char *why)
 {
-    lifecycle_stop(c, t, i, /* again= */ false, why);
+    lifecycle_stop(c, t, i, /* restart= */ false, why);
     i->unwanted = true;
 }
 
@@ -399,7 +402,7 @@ void lifecycle_tick(struct context *c, struct turn *t, struct local *i)
 {
     if (i->phase == PHASE_ENDING && i->signal_us && t->now_us >= i->signal_us) {
         catalog_set_lingering(&c->catalog, &c->self, &i->id, /* on= */ false);
-        if (!try_cancel_restart(c, t, i) && !draining_waits(t, i))
+        if (!try_cancel_restart(c, t, i) && !draining_poll_requests(t, i))
             send_stop_signal(t, i);
     }
     if (i->phase == PHASE_ENDING && t->now_us >= i->kill_us)
@@ -409,7 +412,7 @@ void lifecycle_tick(struct context *c, struct turn *t, struct local *i)
     if (i->state == INSTANCE_STATE_STOPPED) /* an intended stop is not an outage */
         uptime_deinit(&i->uptime);
     else
-        uptime_note(&i->uptime, i->state == INSTANCE_STATE_RUNNING, t->now_us);
+        uptime_record(&i->uptime, i->state == INSTANCE_STATE_RUNNING, t->now_us);
 }
 
 kith_time lifecycle_deadline(const struct local *i)

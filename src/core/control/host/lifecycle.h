@@ -21,22 +21,22 @@ struct locals;
 
 /* For PHASE_IDLE, when all preconditions are met. Assigns devices and ports, and starts the instance. */
 void lifecycle_begin(struct locals *locals, struct context *c, struct turn *t, struct local *i);
-void lifecycle_claimed(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                       const struct event_claimed *e);
-void lifecycle_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                       const struct event_started *e);
-void lifecycle_exited(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                      const struct event_exited *e);
+void lifecycle_on_ports_checked(struct locals *locals, struct context *c, struct turn *t,
+                                struct local *i, const struct event_claimed *e);
+void lifecycle_on_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                          const struct event_started *e);
+void lifecycle_on_exited(struct locals *locals, struct context *c, struct turn *t, struct local *i,
+                         const struct event_exited *e);
 
 /* For PHASE_UP. Stops the instance; with `restart` it is started again afterwards. Its row shows `stopping`
  * immediately. The stop signal is delayed while another instance serves (draining.h). */
-void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool again,
+void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool restart,
                     const char *why);
 /* Stops an instance that is no longer wanted. lifecycle_cancel_stop() can undo this. */
-void lifecycle_leave(struct context *c, struct turn *t, struct local *i, const char *why);
+void lifecycle_stop_unwanted(struct context *c, struct turn *t, struct local *i, const char *why);
 /* Restarts without draining, so the restart cannot be cancelled. */
 void lifecycle_restart_now(struct context *c, struct turn *t, struct local *i, const char *why);
-/* Cancels lifecycle_leave() if the stop signal has not been sent and the instance is up to date. */
+/* Cancels lifecycle_stop_unwanted() if the stop signal has not been sent and the instance is up to date. */
 void lifecycle_cancel_stop(struct context *c, struct turn *t, struct local *i);
 /* Waits for the exit of a process that the previous daemon signalled to stop. */
 void lifecycle_await_exit(struct context *c, struct turn *t, struct local *i);

@@ -32,10 +32,11 @@ static const struct local *find_predecessor(const struct locals *locals, const s
 
 void listening_begin(const struct locals *locals, struct local *i)
 {
-    bool checked = i->spec->check.kind != CHECK_KIND_NONE || i->spec->startup || i->spec->liveness;
+    bool has_checks =
+        i->spec->check.kind != CHECK_KIND_NONE || i->spec->startup || i->spec->liveness;
 
     i->listening = (struct listening){0};
-    if (!checked && has_known_sockets(i) && find_predecessor(locals, i))
+    if (!has_checks && has_known_sockets(i) && find_predecessor(locals, i))
         i->listening.next_us = i->min_up_at_us;
 }
 
@@ -71,8 +72,8 @@ static void end_wait(struct local *i)
     i->listening = (struct listening){0};
 }
 
-void listening_result(const struct locals *locals, struct context *c, struct turn *t,
-                      struct local *i, const struct event_checked *e)
+void listening_on_check_result(const struct locals *locals, struct context *c, struct turn *t,
+                               struct local *i, const struct event_checked *e)
 {
     if (i->phase != PHASE_UP || !listening_is_awaited(&i->listening))
         return;

@@ -32,7 +32,7 @@ void listening_begin(const struct locals *locals, struct local *i);
 void listening_tick(const struct context *c, struct turn *t, struct local *i);
 
 /* Ignores the results of other checks. */
-void listening_result(const struct locals *locals, struct context *c, struct turn *t,
-                      struct local *i, const struct event_checked *e);
+void listening_on_check_result(const struct locals *locals, struct context *c, struct turn *t,
+                               struct local *i, const struct event_checked *e);
 
 #endif

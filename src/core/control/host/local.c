@@ -11,7 +11,7 @@
 
 #include <stdarg.h>
 
-#define INTENT "host/"
+#define INTENT_PREFIX "host/"
 
 struct local *local_find(const struct locals *l, const struct ulid *id)
 {
@@ -111,7 +111,7 @@ void local_load(struct local *i, const struct instance *row, const struct state 
     i->known_at_start = true;
     i->given_up = false;
     i->spec_id = r->spec;
-    i->found_spec = r->started_ms && !r->waits_n ? r->spec : (struct ulid){0};
+    i->adopted_spec = r->started_ms && !r->waits_n ? r->spec : (struct ulid){0};
     i->spec = version_spec(state, &r->service, &r->spec, &i->spec_mem);
     i->values_hash = r->values_hash;
     i->restart_stamp = r->restart_stamp;
@@ -176,7 +176,8 @@ bool local_is_stable(const struct context *c, const struct local *i, bool runs)
     if (!s || s->undecodable || mentions_has_relations(&c->catalog, s) || !i->spec || i->run_ms ||
         i->given_up || i->being_replaced || i->flap.damped || !ulid_is_zero(&i->data) ||
         i->spec->partition != PARTITION_AVAILABLE || hold_is_stateful(i->spec) ||
-        spec_uses(i->spec, "endpoint") || (i->spec->files_n && spec_uses(i->spec, "slot")))
+        spec_uses_variable(i->spec, "endpoint") ||
+        (i->spec->files_n && spec_uses_variable(i->spec, "slot")))
         return false;
     if (i->phase == PHASE_IDLE)
         return i->state != INSTANCE_STATE_PENDING;
@@ -221,7 +222,7 @@ static void encode_row(struct buf *out, const struct context *c, const struct lo
         .devices = i->devices,
         .data = i->data,
         .fence = i->lease.fence,
-        .awaits = i->lease.awaits,
+        .awaits = i->lease.awaits_previous,
         .unreached = i->unreached,
         .network = i->network,
     };
@@ -250,9 +251,9 @@ void local_delete_row(struct context *c, struct turn *t, const struct local *i)
     buf_deinit(&key);
 }
 
-static void intent_name(struct buf *out, const struct ulid *id)
+static void print_intent_name(struct buf *out, const struct ulid *id)
 {
-    buf_str(out, INTENT);
+    buf_str(out, INTENT_PREFIX);
     buf_str(out, ulid_text(id).s);
 }
 
@@ -260,7 +261,7 @@ void local_put_intent(struct turn *t, const struct local *i)
 {
     struct buf name = {0};
 
-    intent_name(&name, &i->id);
+    print_intent_name(&name, &i->id);
     state_put_local(t->state, buf_bytes(&name), ulid_bytes(&i->service));
     buf_deinit(&name);
 }
@@ -269,14 +270,14 @@ void local_delete_intent(struct turn *t, const struct local *i)
 {
     struct buf name = {0};
 
-    intent_name(&name, &i->id);
+    print_intent_name(&name, &i->id);
     state_put_local(t->state, buf_bytes(&name), (struct bytes){0});
     buf_deinit(&name);
 }
 
 bool local_parse_intent(struct bytes name, struct ulid *ret_instance)
 {
-    struct bytes prefix = bytes_str(INTENT);
+    struct bytes prefix = bytes_str(INTENT_PREFIX);
 
     return name.len > prefix.len && bytes_equal(bytes_of(name.data, prefix.len), prefix) &&
            ulid_parse(ret_instance, bytes_of(name.data + prefix.len, name.len - prefix.len)) == 0;

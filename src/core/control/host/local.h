@@ -42,7 +42,7 @@ enum yield_step {
     YIELD_DRAINING,     /* confirmed: this instance is removed from lookups */
     YIELD_RECONFIRMING, /* waiting for the second confirmation */
 };
-enum yield_response { YIELD_NOTHING, YIELD_YES, YIELD_NO };
+enum yield_response { YIELD_NO_RESPONSE, YIELD_YES, YIELD_NO };
 
 struct yield {          /* zeroed: not yielding */
     uint64_t placement; /* hash of the placement that caused the yield */
@@ -88,22 +88,22 @@ struct lease {               /* zeroed: no lease */
     bool sent_while_running; /* kith-run was running then, so it has certainly received it */
     enum lease_step step;
     struct lease_row request; /* the requested row; number 0: not requested */
-    struct ulid name;         /* leases_name_id() of the service's name */
+    struct ulid name_id;      /* leases_name_id() of the service's name */
     uint64_t name_number;     /* requested number of the name's row; 0: not requested */
     kith_time since_us;       /* when `step` last changed */
     kith_time retry_us;       /* when the request is repeated */
     bool send_due;            /* the request must be sent now */
     bool releasing;           /* the daemon must not exit before the release is decided */
     bool lapsed;              /* the instance is stopping because the lease was not renewed */
-    bool awaits;              /* the slot's previous instance may still run */
+    bool awaits_previous;     /* the slot's previous instance may still run */
     uint64_t fence;
     kith_time until_us; /* the expiry, on the clock of turn.boot_us; 0: not known */
 };
 
 /* The preflight check of the version that will replace a running instance (preflight.h). */
-struct probed { /* zeroed: none was probed */
+struct preflight_state { /* zeroed: none was probed */
     struct ulid version;
-    uint64_t number; /* of the probe under way; 0: none */
+    uint64_t probe_id; /* of the probe under way; 0: none */
     bool passed;
     bool strict; /* any failure blocks the update, not only one caused by this host */
     kith_time retry_us;
@@ -117,23 +117,23 @@ struct local {
     int64_t run_ms;           /* the scheduled time of a job's run; 0: not a job */
     struct ulid run_previous; /* the host that was granted the run before, and did not start it */
     uint64_t run_previous_attempt;
-    uint64_t run_attempt; /* see catalog/claims.h; 0: admitted by an older version */
-    bool run_grant_seen;  /* the run's grant has been read once */
-    bool run_retried;     /* a host has failed to start it before */
-    bool run_superseded;  /* the run was granted and will not start, which has been reported */
-    kith_time claim_us;   /* when the claim for the run is repeated */
-    int64_t ended_ms;     /* when `done` was set */
+    uint64_t run_attempt;     /* see catalog/claims.h; 0: admitted by an older version */
+    bool run_grant_seen;      /* the run's grant has been read once */
+    bool run_retried;         /* a host has failed to start it before */
+    bool run_superseded;      /* the run was granted and will not start, which has been reported */
+    kith_time claim_retry_us; /* when the claim for the run is repeated */
+    int64_t ended_ms;         /* when `done` was set */
     uint64_t epoch;
     enum instance_state state;
     enum phase phase;
     bool known_at_start;    /* was here before this daemon started */
-    bool again;             /* PHASE_ENDING: restart after the exit */
+    bool will_restart;      /* PHASE_ENDING: restart after the exit */
     bool unwanted;          /* PHASE_ENDING: no longer wanted, so the stop may be cancelled */
     bool killed;            /* PHASE_ENDING: SIGKILL was sent after the grace period */
     enum fetching fetching; /* PHASE_STARTING */
     bool given_up;          /* it must leave this host, and needs a replacement */
     bool done;              /* PHASE_IDLE: it exited, and is not restarted (exits.h) */
-    bool claims;            /* a job: it waits to be granted this run (run_here.h) */
+    bool awaits_grant;      /* a job: it waits to be granted this run (run_here.h) */
     /* PHASE_ENDING: the state after the exit, unless restarted; 0: stopped. */
     enum instance_state final_state;
     bool preempts; /* PHASE_IDLE: preempted instances are still stopping (preempting.h) */
@@ -149,7 +149,7 @@ struct local {
     uint64_t source_hash; /* of the last label of its output (log_source.h) */
     uint64_t restart_stamp;
     struct ulid
-        found_spec; /* the version that it had started with before this daemon; zero: none */
+        adopted_spec; /* the version that it had started with before this daemon; zero: none */
     struct ulid
         ordered_spec; /* the version, and restart stamp, whose depends_on it has waited for */
     uint64_t ordered_stamp;
@@ -168,35 +168,35 @@ struct local {
     const struct bytes *waits; /* names of the services that the instance waits for; in waits_mem */
     uint32_t waits_n;
     struct arena waits_mem;
-    kith_time mesh_us; /* deadline of the wait for this host's mesh; 0: it never waited */
+    kith_time mesh_deadline_us; /* deadline of the wait for this host's mesh; 0: it never waited */
     uint32_t pid;
     int64_t started_ms;
-    int64_t token_ms; /* when the token of its last process was made, see app_token.h */
+    int64_t token_created_ms; /* when the token of its last process was made, see app_token.h */
     int64_t exit_status;
     bool unstartable;         /* the start failed for a reason that is not specific to this host */
     uint32_t devices;         /* bitmask of the host's devices assigned to it */
     bool out_of_memory;       /* the last exit was an OOM kill */
     uint32_t restarts, exits; /* `exits` counts only unexpected exits */
     struct buf reason;
-    struct health health; /* state of the readiness check (checking.h) */
-    struct health vital;  /* state of the startup check, then of the liveness check */
-    bool paused;          /* for a backup, so it is not checked */
-    bool in_startup;      /* its startup check has not passed yet */
+    struct health health;   /* state of the readiness check (checking.h) */
+    struct health liveness; /* state of the startup check, then of the liveness check */
+    bool paused;            /* for a backup, so it is not checked */
+    bool in_startup;        /* its startup check has not passed yet */
     bool liveness_passed;
     struct flap flap;
     struct check_log results;
     struct uptime uptime;
     struct control_metrics_since metrics;
     struct local_usage usage;
-    struct restarts history;
-    kith_time at_us;        /* when host_settle() must visit it even without a change */
-    bool stable;            /* local_is_stable() at the last visit */
-    kith_time retry_us;     /* PHASE_IDLE: the earliest time for a start */
-    kith_time signal_us;    /* PHASE_ENDING: when to send the stop signal; 0: already sent */
-    kith_time drain_us;     /* PHASE_ENDING: deadline for in-flight requests (draining.h) */
-    kith_time kill_us;      /* PHASE_ENDING: when to send SIGKILL */
-    kith_time ended_us;     /* PHASE_IDLE: when it became idle */
-    kith_time run_until_us; /* PHASE_UP: when a job's run times out; 0: not computed yet */
+    struct restarts exit_history;
+    kith_time deadline_us;    /* when host_reconcile() must visit it even without a change */
+    bool stable;              /* local_is_stable() at the last visit */
+    kith_time retry_us;       /* PHASE_IDLE: the earliest time for a start */
+    kith_time signal_us;      /* PHASE_ENDING: when to send the stop signal; 0: already sent */
+    kith_time drain_until_us; /* PHASE_ENDING: deadline for in-flight requests (draining.h) */
+    kith_time kill_us;        /* PHASE_ENDING: when to send SIGKILL */
+    kith_time ended_us;       /* PHASE_IDLE: when it became idle */
+    kith_time run_until_us;   /* PHASE_UP: when a job's run times out; 0: not computed yet */
     kith_time
         unhealthy_us; /* PHASE_UP: unhealthy since then; 0: healthy, or no restart.unhealthy */
     bool started_ok;  /* the process became healthy, or was up for min_up */
@@ -207,16 +207,16 @@ struct local {
     struct disk_watch disk;
     struct yield yield;
     struct listening listening;
-    struct probed probed;
+    struct preflight_state preflight;
     struct lease lease;
     struct ulid unreached; /* an unreachable dependency (healing/reachability.h); zero: none */
     struct rollout_wait rollout_wait;
     kith_time
         handover_until_us; /* it stays stopped until then, while another host copies its data */
-    kith_time offered_us;  /* the last search for a host to move to */
-    struct ulid data;      /* lineage (persistent id) of its data; zero: not known */
-    kith_time data_us;     /* when to publish the data's row; KITH_NEVER: done */
-    bool on_fallback;      /* it uses the previous version; see rolling_fallback_version() */
+    kith_time target_search_us; /* the last search for a host to move to */
+    struct ulid data;           /* lineage (persistent id) of its data; zero: not known */
+    kith_time publish_data_us;  /* when to publish the data's row; KITH_NEVER: done */
+    bool on_fallback;           /* it uses the previous version; see rolling_fallback_version() */
     bool being_replaced; /* it runs until its replacement in the same slot is healthy (rolling.h) */
     kith_time being_replaced_us; /* when `being_replaced` last changed */
 };
@@ -231,8 +231,8 @@ TREE_FUNCTIONS(local_tree, local, by_id, local_compare)
 
 struct locals {
     struct local_tree tree;
-    bool claims;     /* some instance has a run claim or a lease request to send */
-    kith_time at_us; /* when host_settle() is due even without a change */
+    bool has_requests;     /* some instance has a run claim or a lease request to send */
+    kith_time deadline_us; /* when host_reconcile() is due even without a change */
     struct ports ports;
 };
 

@@ -31,7 +31,7 @@ static uint64_t source_hash(const struct run_source *source)
     return hash64_pair(source->service, bytes_of(policy, sizeof(policy)));
 }
 
-void log_source_begin(const struct context *c, struct local *i)
+void log_source_prepare_start(const struct context *c, struct local *i)
 {
     struct run_source source = source_of(c, i);
 
@@ -42,7 +42,7 @@ void log_source_begin(const struct context *c, struct local *i)
     i->run.source = source;
 }
 
-void log_source_settle(const struct context *c, struct turn *t, struct local *i)
+void log_source_reconcile(const struct context *c, struct turn *t, struct local *i)
 {
     struct run_source source = source_of(c, i);
     struct buf slot = {0};

@@ -9,8 +9,8 @@
 struct local;
 
 /* Fills in i->run.source for a start, after launch_resolve(). */
-void log_source_begin(const struct context *c, struct local *i);
+void log_source_prepare_start(const struct context *c, struct local *i);
 /* Updates the label of a running instance if it has changed. */
-void log_source_settle(const struct context *c, struct turn *t, struct local *i);
+void log_source_reconcile(const struct context *c, struct turn *t, struct local *i);
 
 #endif

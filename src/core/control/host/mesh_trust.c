@@ -17,7 +17,7 @@ void mesh_trust_start(struct mesh_trust *m, const struct event_start *start)
     memcpy(m->identity.secret, start->sign_secret, sizeof(m->identity.secret));
 }
 
-bool mesh_trust_row(struct mesh_trust *m, const struct row *row)
+bool mesh_trust_on_row(struct mesh_trust *m, const struct row *row)
 {
     if (row->table == TABLE_ID_MESH_AUTHORITY || row->table == TABLE_ID_ADMISSION ||
         row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
@@ -59,7 +59,7 @@ static bool is_member(const struct context *c, const struct ulid *node)
     return m && m->row && !m->forgotten && m->state != MEMBER_STATE_LEFT;
 }
 
-static int by_node(const void *a, const void *b)
+static int compare_peers(const void *a, const void *b)
 {
     const struct mesh_peer *x = a, *y = b;
     int r = ulid_compare(&x->node, &y->node);
@@ -87,7 +87,7 @@ static struct mesh_peer *list_admitted(const struct context *c, const struct tur
             all[n++] = (struct mesh_peer){.node = ad.id, .identity = ad.key};
     }
     if (n > 1)
-        qsort(all, n, sizeof(*all), by_node);
+        qsort(all, n, sizeof(*all), compare_peers);
     *ret_n = n;
     return all;
 }
@@ -139,7 +139,7 @@ static void emit_trusted_cas(const struct mesh_trust *m, const struct context *c
 void mesh_trust_sync(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
                      enum mesh_trust_status status)
 {
-    if (!m->has_keys || !used || members_feature(c->catalog.members) < FEATURE_MESH) {
+    if (!m->has_keys || !used || members_feature_level(c->catalog.members) < FEATURE_MESH) {
         m->sent = false;
         return;
     }
@@ -149,7 +149,7 @@ void mesh_trust_sync(struct mesh_trust *m, struct context *c, struct turn *t, bo
 
     if (status == MESH_TRUST_WORKS)
         publish_own_ca(m, c, t, /* shut= */ false);
-    else if (status == MESH_TRUST_SHUT || is_new || m->failed >= MESH_TRUST_FAILURES_MAX)
+    else if (status == MESH_TRUST_NO_INBOUND || is_new || m->failures >= MESH_TRUST_FAILURES_MAX)
         publish_own_ca(m, c, t, /* shut= */ true);
     if (m->sent && !m->changed)
         return;
@@ -161,6 +161,6 @@ void mesh_trust_sync(struct mesh_trust *m, struct context *c, struct turn *t, bo
 void mesh_trust_tick(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
                      enum mesh_trust_status status)
 {
-    m->failed = used && status == MESH_TRUST_FAILS ? m->failed + 1 : 0;
+    m->failures = used && status == MESH_TRUST_FAILS ? m->failures + 1 : 0;
     mesh_trust_sync(m, c, t, used, status);
 }

@@ -20,10 +20,10 @@
 struct mesh_trust { /* valid when zeroed, with no keys */
     struct sign_pair identity;
     bool has_keys;
-    bool derived;    /* `authority` and `own` are set */
-    bool sent;       /* the daemon has received the list of CAs */
-    bool changed;    /* a CA, member or key has changed since then */
-    unsigned failed; /* consecutive MESH_TRUST_FAILS */
+    bool derived;      /* `authority` and `own` are set */
+    bool sent;         /* the daemon has received the list of CAs */
+    bool changed;      /* a CA, member or key has changed since then */
+    unsigned failures; /* consecutive MESH_TRUST_FAILS */
     struct mesh_authority authority;
     struct mesh_authority_row own;
     struct arena mem; /* backs `own` */
@@ -33,12 +33,12 @@ void mesh_trust_deinit(struct mesh_trust *m);
 void mesh_trust_start(struct mesh_trust *m, const struct event_start *start);
 
 /* Call for any changed row; irrelevant tables are ignored. Returns true if mesh_trust_sync() is due immediately. */
-bool mesh_trust_row(struct mesh_trust *m, const struct row *row);
+bool mesh_trust_on_row(struct mesh_trust *m, const struct row *row);
 
 enum mesh_trust_status {
     MESH_TRUST_UNKNOWN, /* also while HAProxy starts */
     MESH_TRUST_WORKS,
-    MESH_TRUST_SHUT, /* HAProxy works, but accepts no connections from other hosts */
+    MESH_TRUST_NO_INBOUND, /* HAProxy works, but accepts no connections from other hosts */
     MESH_TRUST_FAILS
 };
 

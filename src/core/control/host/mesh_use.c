@@ -26,7 +26,7 @@ static bool is_used(const struct context *c, const struct locals *locals)
     TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
     {
         if (i->spec && (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING) &&
-            (i->spec->mesh.kind != MESH_KIND_NONE || spec_uses(i->spec, "mesh") ||
+            (i->spec->mesh.kind != MESH_KIND_NONE || spec_uses_variable(i->spec, "mesh") ||
              any_is_meshed(&c->catalog, i->spec->needs, i->spec->needs_n) ||
              any_is_meshed(&c->catalog, i->spec->wants, i->spec->wants_n)))
             return true;
@@ -49,13 +49,13 @@ void mesh_use_update(struct endpoint_set *ep, const struct context *c, const str
     bool used = l->ingress || relays || c->network->uses_mesh || is_used(c, locals);
 
     if (used)
-        l->mesh_us = now_us;
-    if (used == l->mesh_used || (!used && now_us < l->mesh_us + MESH_UNUSED))
+        l->mesh_used_us = now_us;
+    if (used == l->mesh_used || (!used && now_us < l->mesh_used_us + MESH_UNUSED_TIMEOUT))
         return;
     l->mesh_used = used;
     for (; name.len; name = mesh_addresses_next(c->mesh, name))
         if (!memchr(name.data, MESH_CALLED_BY, name.len))
-            lookup_changes_service(&l->changes, name);
+            lookup_changes_add_name(&l->changes, name);
     relayed_touch(ep, c);
 }
 
@@ -70,14 +70,14 @@ static struct bytes first_unrouted(const struct context *c, struct bytes caller,
 
         if (!spec || spec->mesh.kind == MESH_KIND_NONE)
             continue;
-        (void)mesh_number_for(c->mesh, spec, caller);
+        (void)mesh_number_for_caller(c->mesh, spec, caller);
         if (!mesh_address_is_ready(c->mesh, names[k]))
             return names[k];
     }
     return (struct bytes){0};
 }
 
-bool mesh_use_awaits(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
+bool mesh_use_must_wait(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
     struct bytes name = first_unrouted(c, i->spec->name, i->spec->needs, i->spec->needs_n);
 
@@ -85,11 +85,11 @@ bool mesh_use_awaits(struct context *c, struct turn *t, struct local *i, kith_ti
         name = first_unrouted(c, i->spec->name, i->spec->wants, i->spec->wants_n);
     if (!name.len)
         return false;
-    if (!i->mesh_us)
-        i->mesh_us = t->now_us + MESH_TIMEOUT;
-    if (t->now_us >= i->mesh_us)
+    if (!i->mesh_deadline_us)
+        i->mesh_deadline_us = t->now_us + MESH_TIMEOUT;
+    if (t->now_us >= i->mesh_deadline_us)
         return false;
-    *at_us = kith_time_min(*at_us, i->mesh_us);
+    *at_us = kith_time_min(*at_us, i->mesh_deadline_us);
     c->mesh_check_due = true;
     local_set_reason(i, "waits until the mesh of its host routes to " BYTES_FMT, BYTES_ARG(name));
     local_write(c, t, i);

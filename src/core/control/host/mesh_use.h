@@ -3,11 +3,11 @@
 /*
  * Whether this host uses the mesh: it has an instance that uses ${mesh.SERVICE}, that needs or wants a service with
  * `mesh:` (which it may look up in DNS), or that belongs to such a service. Only then does the daemon receive the mesh
- * configuration and run HAProxy. HAProxy stops after MESH_UNUSED without use.
+ * configuration and run HAProxy. HAProxy stops after MESH_UNUSED_TIMEOUT without use.
  */
 #include "core/control/host/local.h"
 
-#define MESH_UNUSED (60 * KITH_SEC)
+#define MESH_UNUSED_TIMEOUT (60 * KITH_SEC)
 
 /* A starting instance waits at most this long for its mesh addresses to accept connections. */
 #define MESH_TIMEOUT (5 * KITH_SEC)
@@ -20,6 +20,6 @@ void mesh_use_update(struct endpoint_set *ep, const struct context *c, const str
 
 /* Whether the start must wait, because nothing listens yet at the mesh address of a service that the instance needs
  * or wants. */
-bool mesh_use_awaits(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
+bool mesh_use_must_wait(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
 
 #endif

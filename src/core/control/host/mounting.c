@@ -28,8 +28,8 @@ static bool has_blob(const struct context *c, const struct turn *t, struct bytes
     return has;
 }
 
-static const struct mount_spec *missing_content(const struct context *c, const struct turn *t,
-                                                const struct service_spec *spec)
+static const struct mount_spec *find_missing_content(const struct context *c, const struct turn *t,
+                                                     const struct service_spec *spec)
 {
     for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
         const struct mount_spec *m = &spec->container.mounts[k];
@@ -89,7 +89,7 @@ bool mounting_is_locked(const struct context *c, const struct data_lock *lock,
                          lock->mode != DATA_LOCK_NONE || lock->volumes_n ? i->spec : NULL) {
         const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
 
-        if (v && volume_is_pooled(v) && ulid_equal(&v->pool.set, &lock->set))
+        if (v && volume_is_pooled(v) && ulid_equal(&v->pool.set, &lock->copy_set))
             return true;
         for (uint32_t k = 0; v && k < lock->volumes_n; k++) {
             if (ulid_equal(&v->id, &lock->volumes[k]) &&
@@ -101,7 +101,7 @@ bool mounting_is_locked(const struct context *c, const struct data_lock *lock,
 }
 
 /* Whether the service's data directory is a removed volume that this host has yet to delete. */
-static bool loses_directory(const struct context *c, const struct service_spec *spec)
+static bool is_dir_being_removed(const struct context *c, const struct service_spec *spec)
 {
     const struct volumes *all = &c->catalog.volumes;
 
@@ -109,18 +109,18 @@ static bool loses_directory(const struct context *c, const struct service_spec *
         const struct volume *v = &all->items[k];
 
         if (v->state == VOLUME_STATE_REMOVING && volume_is_directory(v->name) &&
-            spec_mounts_volume(spec, v->name) && volume_is_left_on(v, &c->self))
+            spec_mounts_volume(spec, v->name) && volume_has_leftover_on(v, &c->self))
             return true;
     }
     return false;
 }
 
-const char *mounting_forbids(const struct locals *locals, const struct context *c,
-                             const struct turn *t, const struct local *i)
+const char *mounting_stop_reason(const struct locals *locals, const struct context *c,
+                                 const struct turn *t, const struct local *i)
 {
     if (c->data_lock.mode == DATA_LOCK_REPLACE && mounting_is_locked(c, &c->data_lock, i))
         return "its data is being restored";
-    if (loses_directory(c, i->spec))
+    if (is_dir_being_removed(c, i->spec))
         return "its data directory was removed";
     VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
         const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
@@ -133,7 +133,7 @@ const char *mounting_forbids(const struct locals *locals, const struct context *
             return "its volume moves to another host";
         if (v->state == VOLUME_STATE_SWITCHING)
             return "its volume moves into or out of the pool";
-        if (fencing_forbids(c, t, v))
+        if (fencing_must_stop(c, t, v))
             return "its host's lease has expired: a majority of the voters must renew it";
     }
     return NULL;
@@ -148,7 +148,7 @@ static bool has_predecessor(const struct context *c, struct bytes name)
         const struct volume *v = &all->items[k];
 
         if (v->state == VOLUME_STATE_REMOVING && ulid_equal(&v->home, &c->self) &&
-            volume_is_left_on(v, &c->self) && bytes_equal(v->name, name))
+            volume_has_leftover_on(v, &c->self) && bytes_equal(v->name, name))
             return true;
     }
     return false;
@@ -179,13 +179,13 @@ static bool has_conversion_failed(const struct context *c, const struct volume *
 
 /* Returns why the start must wait for the pool, or NULL. A volume is converted before the start, because a database
  * that is stopped while it initialises may never start again. */
-static const char *pool_awaits(const struct context *c, const struct turn *t, const struct local *i,
-                               const struct volume *v)
+static const char *pool_wait_reason(const struct context *c, const struct turn *t,
+                                    const struct local *i, const struct volume *v)
 {
     if (i->spec->copies && !volume_is_pooled(v) && !volume_is_moving(v) &&
         !has_conversion_failed(c, v))
         return " to move into the pool";
-    return fencing_awaits(c, t, v);
+    return fencing_wait_reason(c, t, v);
 }
 
 bool mounting_is_ready(const struct context *c, const struct turn *t,
@@ -195,7 +195,7 @@ bool mounting_is_ready(const struct context *c, const struct turn *t,
         if (!is_usable(c, volumes_find(&c->catalog.volumes, m->volume)))
             return false;
     }
-    return !missing_content(c, t, spec);
+    return !find_missing_content(c, t, spec);
 }
 
 /* Whether the slot's own data is here. That data must first follow the volumes (slot_handover.h). */
@@ -242,7 +242,7 @@ static bool awaits_snapshot(struct context *c, struct turn *t, struct local *i)
     return why != NULL;
 }
 
-/* New data is created in the pool, for the reason given at pool_awaits(). Existing data is converted while the
+/* New data is created in the pool, for the reason given at pool_wait_reason(). Existing data is converted while the
  * instance runs. */
 static bool awaits_directory(struct context *c, struct turn *t, struct local *i)
 {
@@ -251,7 +251,7 @@ static bool awaits_directory(struct context *c, struct turn *t, struct local *i)
     struct data_location data =
         hold_locate(&c->catalog, unlisted ? local_own_placement(c, i) : NULL);
 
-    if (loses_directory(c, i->spec))
+    if (is_dir_being_removed(c, i->spec))
         local_set_reason(i, "waits until its previous data directory is deleted");
     else if (unlisted && ulid_is_zero(&data.node))
         local_set_reason(
@@ -262,10 +262,10 @@ static bool awaits_directory(struct context *c, struct turn *t, struct local *i)
     return true;
 }
 
-bool mounting_awaits(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+bool mounting_must_wait(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
-    const struct volume *anchor = volumes_anchor(&c->catalog, i->spec);
-    const struct mount_spec *content = missing_content(c, t, i->spec);
+    const struct volume *anchor = volumes_find_anchor(&c->catalog, i->spec);
+    const struct mount_spec *content = find_missing_content(c, t, i->spec);
 
     if (anchor && !ulid_equal(&anchor->home, &c->self) && !has_slot_data(c, i)) {
         local_set_reason(i, "the volume " BYTES_FMT " is on " BYTES_FMT, BYTES_ARG(anchor->name),
@@ -282,7 +282,7 @@ bool mounting_awaits(struct locals *locals, struct context *c, struct turn *t, s
         const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
         bool deferred = v && ulid_equal(&v->home, &c->self) && v->state == VOLUME_STATE_STOPPING &&
                         !is_frozen(locals, c, i, v);
-        const char *pool = deferred || is_usable(c, v) ? pool_awaits(c, t, i, v) : NULL;
+        const char *pool = deferred || is_usable(c, v) ? pool_wait_reason(c, t, i, v) : NULL;
 
         if (pool)
             local_set_reason(i, "waits for the volume " BYTES_FMT "%s", BYTES_ARG(m->volume), pool);

@@ -15,7 +15,7 @@ struct bytes mounting_stored_key(const struct ulid *node, struct bytes what, str
 
 /* For PHASE_IDLE. Returns true if the instance cannot start now, with the reason in its row. It is refused if its
  * volumes are on another host. */
-bool mounting_awaits(struct locals *locals, struct context *c, struct turn *t, struct local *i);
+bool mounting_must_wait(struct locals *locals, struct context *c, struct turn *t, struct local *i);
 
 /* Whether everything that this version mounts is here, so that it could start at once. */
 bool mounting_is_ready(const struct context *c, const struct turn *t,
@@ -23,8 +23,8 @@ bool mounting_is_ready(const struct context *c, const struct turn *t,
 
 /* Returns why the instance must not have a process now, or NULL. A volume move stops nothing until the job runs that
  * use the volume have finished. */
-const char *mounting_forbids(const struct locals *locals, const struct context *c,
-                             const struct turn *t, const struct local *i);
+const char *mounting_stop_reason(const struct locals *locals, const struct context *c,
+                                 const struct turn *t, const struct local *i);
 
 /* Whether a process on this host has, or is about to have, a volume of this name. */
 bool mounting_is_used(const struct locals *locals, struct bytes name);

@@ -77,7 +77,7 @@ void ports_avoid(struct ports *p, uint16_t port, kith_time now_us)
     struct port_use *use = find_use(p, port);
 
     if (use)
-        *use = (struct port_use){.port = port, .until_us = now_us + PORT_AVOID};
+        *use = (struct port_use){.port = port, .until_us = now_us + PORT_AVOID_TIME};
 }
 
 void ports_release(struct ports *p, const struct ulid *instance)

@@ -8,7 +8,7 @@
 #include "lib/base/time.h"
 #include "lib/base/ulid.h"
 
-#define PORT_AVOID (60 * KITH_SEC)
+#define PORT_AVOID_TIME (60 * KITH_SEC)
 
 struct port_use {
     uint16_t port;
@@ -30,7 +30,7 @@ uint16_t ports_allocate(struct ports *p, const struct ulid *instance, kith_time 
 /* Reserves a specific port: a fixed one, or the instance's previous one. Returns false if another instance has it,
  * or it is avoided. */
 bool ports_reserve(struct ports *p, uint16_t port, const struct ulid *instance, kith_time now_us);
-/* Another program uses this reserved port: takes it from its instance, and skips it for PORT_AVOID. */
+/* Another program uses this reserved port: takes it from its instance, and skips it for PORT_AVOID_TIME. */
 void ports_avoid(struct ports *p, uint16_t port, kith_time now_us);
 void ports_release(struct ports *p, const struct ulid *instance);
 

@@ -23,12 +23,12 @@ static struct preempt_candidate *list_candidates(const struct locals *locals,
     n++;
     all = arena_array(mem, n, sizeof(*all));
     *ret_n = 0;
-    affinity_group(&(struct affinity_view){.catalog = c}, i->spec, &group);
+    affinity_collect_group(&(struct affinity_view){.catalog = c}, i->spec, &group);
     TREE_FOREACH_FROM(other, local_tree, locals_first(locals))
     {
-        bool ready = other->phase == PHASE_UP || other->phase == PHASE_IDLE;
+        bool stoppable = other->phase == PHASE_UP || other->phase == PHASE_IDLE;
 
-        if (admission_counts(other, i) && ready && !other->run_ms &&
+        if (admission_is_reserving(other, i) && stoppable && !other->run_ms &&
             other->spec->priority < i->spec->priority &&
             !affinity_group_has(c, &group, other->spec->name))
             all[(*ret_n)++] = (struct preempt_candidate){.id = other->id,
@@ -49,7 +49,7 @@ static void evict_instance(struct locals *locals, struct context *c, struct turn
     journal_add(t->journal, t->wall_us / KITH_MS, "displaced", other->spec->name, "%s %s",
                 ulid_text(&other->id).s, buf_cstr(&why));
     if (other->phase == PHASE_UP) {
-        lifecycle_stop(c, t, other, /* again= */ false, buf_cstr(&why));
+        lifecycle_stop(c, t, other, /* restart= */ false, buf_cstr(&why));
         other->final_state = INSTANCE_STATE_REFUSED;
     } else {
         local_set_reason(other, "%s", buf_cstr(&why));
@@ -61,8 +61,8 @@ static void evict_instance(struct locals *locals, struct context *c, struct turn
 bool preempting_begin(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
     const struct placement *p = local_own_placement(c, i);
-    struct resources used = admission_used(locals, i);
-    struct resources lack = preempt_shortfall(&c->allocatable, &used, &i->spec->resources);
+    struct resources used = admission_sum_reserved(locals, i);
+    struct resources shortfall = preempt_shortfall(&c->allocatable, &used, &i->spec->resources);
     struct arena mem = {0};
     uint32_t n;
 
@@ -70,7 +70,7 @@ bool preempting_begin(struct locals *locals, struct context *c, struct turn *t, 
         return false;
     struct preempt_candidate *all = list_candidates(locals, &c->catalog, i, &n, &mem);
 
-    i->preempts = preempt_choose(all, n, &lack) > 0;
+    i->preempts = preempt_choose(all, n, &shortfall) > 0;
     for (uint32_t k = 0; k < n && i->preempts; k++) {
         if (all[k].chosen)
             evict_instance(locals, c, t, local_find(locals, &all[k].id), i);
@@ -79,8 +79,8 @@ bool preempting_begin(struct locals *locals, struct context *c, struct turn *t, 
     return i->preempts;
 }
 
-bool preempting_awaits(const struct locals *locals, struct context *c, struct turn *t,
-                       struct local *i)
+bool preempting_must_wait(const struct locals *locals, struct context *c, struct turn *t,
+                          struct local *i)
 {
     if (!i->preempts || admission_admit(locals, c, i)) {
         i->preempts = false;

@@ -7,9 +7,9 @@ struct local;
 struct locals;
 
 /* Call when `i` does not fit. If its placement allows preemption, stops enough lower-priority instances and returns
- * true. preempting_awaits() then delays the start until `i` fits. */
+ * true. preempting_must_wait() then delays the start until `i` fits. */
 bool preempting_begin(struct locals *locals, struct context *c, struct turn *t, struct local *i);
-bool preempting_awaits(const struct locals *locals, struct context *c, struct turn *t,
-                       struct local *i);
+bool preempting_must_wait(const struct locals *locals, struct context *c, struct turn *t,
+                          struct local *i);
 
 #endif

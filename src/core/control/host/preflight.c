@@ -24,22 +24,22 @@ uint64_t preflight_start(struct context *c, struct turn *t, const struct service
             &encoded,
             &(struct run_intent){.argv = spec->argv,
                                  .argv_n = spec->argv_n ? 1 : 0,
-                                 .user = own_users_text(spec, &t->out->mem),
+                                 .user = own_users_format(spec, &t->out->mem),
                                  .container = spec->container,
                                  .login = login,
                                  .artifact = spec->artifact,
                                  .network.mark = spec->network.confined ? RULESET_CONFINED : 0,
                                  .network.mark_required = needs_mark(c, spec)});
     effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
-                                         .wait = state_unstored(t->state),
-                                         .move_data = {.number = ++c->transfers,
+                                         .wait = state_unstored_token(t->state),
+                                         .move_data = {.number = ++c->last_transfer_id,
                                                        .pass = DATA_PASS_PROBE,
                                                        .service = bytes_str("probe"),
                                                        .slot = bytes_str("0"),
                                                        .user = bytes_str("root"),
                                                        .probe = buf_bytes(&encoded)}});
     buf_deinit(&encoded);
-    return c->transfers;
+    return c->last_transfer_id;
 }
 
 static bool must_pass(const struct service_spec *next)
@@ -59,16 +59,16 @@ bool preflight_allows(struct context *c, struct turn *t, struct local *i, const 
                       kith_time *at_us)
 {
     const struct service_spec *next = service_spec(&c->catalog, s);
-    struct probed *p = &i->probed;
+    struct preflight_state *p = &i->preflight;
 
     if (i->state != INSTANCE_STATE_RUNNING || ulid_equal(&i->spec_id, &s->row.spec) ||
         (!must_pass(next) && !has_other_image(i->spec, next) && !needs_mark(c, next)))
         return true;
     if (!ulid_equal(&p->version, &s->row.spec))
-        *p = (struct probed){.version = s->row.spec, .strict = must_pass(next)};
-    if (!p->passed && !p->number && t->now_us >= p->retry_us)
-        p->number = preflight_start(c, t, next);
-    if (!p->passed && !p->number)
+        *p = (struct preflight_state){.version = s->row.spec, .strict = must_pass(next)};
+    if (!p->passed && !p->probe_id && t->now_us >= p->retry_us)
+        p->probe_id = preflight_start(c, t, next);
+    if (!p->passed && !p->probe_id)
         *at_us = kith_time_min(*at_us, p->retry_us);
     return p->passed;
 }
@@ -80,16 +80,16 @@ void preflight_on_result(struct locals *locals, struct context *c, struct turn *
 
     TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
     {
-        if (i->probed.number != e->number)
+        if (i->preflight.probe_id != e->number)
             continue;
-        i->probed.number = 0;
+        i->preflight.probe_id = 0;
         /* Unless the check is strict, a version that can start nowhere passes, so that its start fails and it is
          * rolled back. */
-        i->probed.passed = !e->why.len || (!i->probed.strict && !e->by_host);
-        i->probed.retry_us = t->now_us + PREFLIGHT_RETRY;
-        if (!i->probed.passed) {
-            local_set_reason(i, PREFLIGHT_FAILED_FORMAT BYTES_FMT, ulid_text(&i->probed.version).s,
-                             BYTES_ARG(e->why));
+        i->preflight.passed = !e->why.len || (!i->preflight.strict && !e->by_host);
+        i->preflight.retry_us = t->now_us + PREFLIGHT_RETRY;
+        if (!i->preflight.passed) {
+            local_set_reason(i, PREFLIGHT_FAILED_FORMAT BYTES_FMT,
+                             ulid_text(&i->preflight.version).s, BYTES_ARG(e->why));
             local_write(c, t, i);
         }
     }

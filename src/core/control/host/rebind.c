@@ -37,8 +37,8 @@ void rebind_adopt(struct context *c, struct turn *t, struct local *i,
         probe_ports(c, t, i);
 }
 
-bool rebind_claimed(struct context *c, struct turn *t, struct local *i,
-                    const struct event_claimed *e)
+bool rebind_on_ports_checked(struct context *c, struct turn *t, struct local *i,
+                             const struct event_claimed *e)
 {
     if (i->rebind != REBIND_PROBING)
         return false;
@@ -46,7 +46,7 @@ bool rebind_claimed(struct context *c, struct turn *t, struct local *i,
     if (!i->previous_addr || i->phase != PHASE_UP) /* the process has stopped meanwhile */
         return true;
     if (e->ports_n == i->ports_n) {
-        rebind_begin(i);
+        rebind_use_current_addr(i);
         local_set_reason(i, "keeps running, at its host's new address %s", c->host.advertised);
     } else if (hostaddr_has(&c->host, bytes_str(i->previous_addr))) {
         local_set_reason(i, "listens at %s, its host's previous address", i->previous_addr);
@@ -60,7 +60,7 @@ bool rebind_claimed(struct context *c, struct turn *t, struct local *i,
     return true;
 }
 
-void rebind_begin(struct local *i)
+void rebind_use_current_addr(struct local *i)
 {
     mem_free(i->previous_addr);
     i->previous_addr = NULL;
@@ -99,11 +99,11 @@ bool rebind_is_lost(const struct local *i)
 bool rebind_is_stale(const struct context *c, const struct turn *t, const struct local *i,
                      kith_time *at_us)
 {
-    kith_time from_us = c->started_us + HOST_HOLD;
+    kith_time earliest_us = c->started_us + HOST_RESTART_DELAY;
 
     if (i->rebind != REBIND_STALE)
         return false;
-    if (t->now_us < from_us)
-        *at_us = kith_time_min(*at_us, from_us);
-    return t->now_us >= from_us;
+    if (t->now_us < earliest_us)
+        *at_us = kith_time_min(*at_us, earliest_us);
+    return t->now_us >= earliest_us;
 }

@@ -17,10 +17,10 @@ struct local;
 void rebind_adopt(struct context *c, struct turn *t, struct local *i,
                   const struct instance_row *row);
 /* Handles the result of the port test that rebind_adopt() started. Returns false if no such test is pending. */
-bool rebind_claimed(struct context *c, struct turn *t, struct local *i,
-                    const struct event_claimed *e);
+bool rebind_on_ports_checked(struct context *c, struct turn *t, struct local *i,
+                             const struct event_claimed *e);
 /* Switches the instance to the host's current address, as for a new start. */
-void rebind_begin(struct local *i);
+void rebind_use_current_addr(struct local *i);
 
 /* The address that the process was given as ${addr}. */
 struct bytes rebind_bound_addr(const struct context *c, const struct local *i);
@@ -31,8 +31,8 @@ struct bytes rebind_advertised_addr(const struct context *c, const struct local 
 
 /* Whether the instance is unreachable, and must be restarted immediately. */
 bool rebind_is_lost(const struct local *i);
-/* Whether the instance needs a rolling restart. False until HOST_HOLD after the daemon's start, so that other hosts
- * can report their affected instances; *at_us is lowered to that time. */
+/* Whether the instance needs a rolling restart. False until HOST_RESTART_DELAY after the daemon's start, so that
+ * other hosts can report their affected instances; *at_us is lowered to that time. */
 bool rebind_is_stale(const struct context *c, const struct turn *t, const struct local *i,
                      kith_time *at_us);
 

@@ -10,7 +10,7 @@
 #define HOST_GATEWAY "host-gateway" /* as with Docker: the address of the container's host */
 
 /* A container gets a generated /etc/hosts, unless its specification provides that file. */
-static bool has_hosts(const struct service_spec *spec)
+static bool needs_hosts_file(const struct service_spec *spec)
 {
     bool has = spec->container.image.len > 0;
 
@@ -24,9 +24,9 @@ static void print_own_name(struct buf *out, const struct context *c, const struc
                            struct arena *mem)
 {
     const struct container_spec *container = &i->run.container;
-    struct bytes name = attachment_name(
+    struct bytes name = attachment_normalize_name(
         container->hostname.len ? container->hostname : bytes_str(c->host.name), mem);
-    struct bytes domain = attachment_name(container->domainname, mem);
+    struct bytes domain = attachment_normalize_name(container->domainname, mem);
 
     if (!name.len)
         return;
@@ -45,12 +45,12 @@ static uint64_t names_hash(const struct context *c, const struct local *i)
 }
 
 /* Includes the names on the private networks, because DNS is unavailable while kithd is down. */
-static struct file_spec hosts_file(const struct context *c, const struct local *i,
-                                   const struct values *v, struct arena *mem)
+static struct file_spec render_hosts_file(const struct context *c, const struct local *i,
+                                          const struct values *v, struct arena *mem)
 {
     const struct container_spec *container = &i->spec->container;
     const struct plan_container *planned =
-        network_names_container(&c->network->plan, i->network.address);
+        network_names_find_container(&c->network->plan, i->network.address);
     struct buf text = {0};
 
     buf_str(&text, "127.0.0.1 localhost\n::1 localhost ip6-localhost\n");
@@ -75,20 +75,20 @@ static const struct file_spec *render_files(const struct context *c, const struc
 {
     const struct service_spec *spec = i->spec;
     struct file_spec *files = arena_array(mem, spec->files_n + 1, sizeof(*files));
-    struct values v = launch_values(c, i);
+    struct values v = launch_get_values(c, i);
 
     for (uint32_t k = 0; k < spec->files_n; k++) {
         files[k] = spec->files[k];
         files[k].text = values_resolve(&v, spec->files[k].text, mem);
-        files[k].command = launch_hook(&v, &spec->files[k].command, mem);
+        files[k].command = launch_resolve_hook(&v, &spec->files[k].command, mem);
     }
     *ret_n = spec->files_n;
-    if (has_hosts(spec))
-        files[(*ret_n)++] = hosts_file(c, i, &v, mem);
+    if (needs_hosts_file(spec))
+        files[(*ret_n)++] = render_hosts_file(c, i, &v, mem);
     return files;
 }
 
-void rendering_begin(const struct context *c, struct local *i, struct arena *mem)
+void rendering_prepare_start(const struct context *c, struct local *i, struct arena *mem)
 {
     i->run.files = render_files(c, i, &i->run.files_n, mem);
     i->files_hash = values_files_hash(&c->catalog, i->spec);
@@ -96,17 +96,17 @@ void rendering_begin(const struct context *c, struct local *i, struct arena *mem
     i->files_rendered = true;
 }
 
-void rendering_settle(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
+void rendering_reconcile(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
     struct arena mem = {0};
     struct effect files = {.kind = EFFECT_FILES, .files = {.instance = i->id}};
 
-    if (!i->spec->files_n && !has_hosts(i->spec))
+    if (!i->spec->files_n && !needs_hosts_file(i->spec))
         return;
     uint64_t hash = values_files_hash(&c->catalog, i->spec);
 
     if ((i->files_rendered && i->files_hash == hash && i->names_hash == names_hash(c, i)) ||
-        !values_files_settled(&c->catalog, i->spec, t->now_us, at_us))
+        !values_files_are_stable(&c->catalog, i->spec, t->now_us, at_us))
         return;
     files.files.files = render_files(c, i, &files.files.files_n, &mem);
     effects_add(t->out, &files);

@@ -14,9 +14,9 @@
 struct local;
 
 /* Fills in i->run.files for a start, allocated in mem. */
-void rendering_begin(const struct context *c, struct local *i, struct arena *mem);
+void rendering_prepare_start(const struct context *c, struct local *i, struct arena *mem);
 /* For PHASE_UP. Emits the files when their values change, and once after a daemon restart, since their last content
  * is then unknown. The daemon compares them with the files on disk. Lowers *at_us to when to call again. */
-void rendering_settle(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
+void rendering_reconcile(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
 
 #endif

@@ -14,60 +14,61 @@
 /* Applies a new specification to the running process. A changed check must pass here before other instances adopt
  * it. */
 static void apply_spec_in_place(struct context *c, struct turn *t, struct local *i,
-                                bool other_check)
+                                bool check_changed)
 {
     uint64_t stamp = i->restart_stamp;
 
     (void)local_load_spec(c, t, i);
     i->restart_stamp = stamp;
-    checking_renew(i, other_check, t->now_us);
+    checking_on_new_spec(i, check_changed, t->now_us);
     local_write(c, t, i);
 }
 
 /* Returns how many slots without a host are no longer waited for. After ROLLING_TIMEOUT it is assumed that no host
  * can take them. */
-static uint32_t count_unplaceable(const struct turn *t, struct rollout_wait *b,
+static uint32_t count_unplaceable(const struct turn *t, struct rollout_wait *rollout,
                                   const struct progress *p, kith_time *at_us)
 {
     if (!p->lost) {
-        b->lost_us = 0;
+        rollout->lost_us = 0;
         return 0;
     }
-    if (!b->lost_us)
-        b->lost_us = t->now_us;
-    if (t->now_us >= b->lost_us + ROLLING_TIMEOUT)
+    if (!rollout->lost_us)
+        rollout->lost_us = t->now_us;
+    if (t->now_us >= rollout->lost_us + ROLLING_TIMEOUT)
         return p->lost;
-    *at_us = kith_time_min(*at_us, b->lost_us + ROLLING_TIMEOUT);
+    *at_us = kith_time_min(*at_us, rollout->lost_us + ROLLING_TIMEOUT);
     return 0;
 }
 
 /* Whether as many slots are healthy as before the rollout. row.served is that number plus 1; 0 if unknown. */
 static bool has_health_recovered(const struct turn *t, const struct service *s,
-                                 struct rollout_wait *b, const struct progress *p, kith_time *at_us)
+                                 struct rollout_wait *rollout, const struct progress *p,
+                                 kith_time *at_us)
 {
     uint32_t before = s->row.served ? s->row.served - 1 : 0;
 
-    if (before > b->peak_healthy)
-        b->peak_healthy = before;
-    if (p->healthy > b->peak_healthy)
-        b->peak_healthy = p->healthy;
-    before = b->peak_healthy < p->wanted ? b->peak_healthy : p->wanted;
-    return p->healthy + count_unplaceable(t, b, p, at_us) >= before;
+    if (before > rollout->peak_healthy)
+        rollout->peak_healthy = before;
+    if (p->healthy > rollout->peak_healthy)
+        rollout->peak_healthy = p->healthy;
+    before = rollout->peak_healthy < p->wanted ? rollout->peak_healthy : p->wanted;
+    return p->healthy + count_unplaceable(t, rollout, p, at_us) >= before;
 }
 
 /* Whether no instance is unhealthy, or the unhealthy ones have had ROLLING_TIMEOUT to recover. */
-static bool is_recovery_wait_over(const struct turn *t, struct rollout_wait *b,
+static bool is_recovery_wait_over(const struct turn *t, struct rollout_wait *rollout,
                                   const struct progress *p, kith_time *at_us)
 {
     if (!p->unhealthy) {
-        b->unhealthy_us = 0;
+        rollout->unhealthy_us = 0;
         return true;
     }
-    if (!b->unhealthy_us)
-        b->unhealthy_us = t->now_us;
-    if (t->now_us >= b->unhealthy_us + ROLLING_TIMEOUT)
+    if (!rollout->unhealthy_us)
+        rollout->unhealthy_us = t->now_us;
+    if (t->now_us >= rollout->unhealthy_us + ROLLING_TIMEOUT)
         return true;
-    *at_us = kith_time_min(*at_us, b->unhealthy_us + ROLLING_TIMEOUT);
+    *at_us = kith_time_min(*at_us, rollout->unhealthy_us + ROLLING_TIMEOUT);
     return false;
 }
 
@@ -77,17 +78,17 @@ static bool are_needs_met(const struct context *c, const struct turn *t, const s
     struct arena mem = {0};
     const struct bytes *names;
     uint32_t missing =
-        host_order_waits(c, service_spec(&c->catalog, s), t->now_us, &mem, &names, at_us);
+        host_order_list_unmet(c, service_spec(&c->catalog, s), t->now_us, &mem, &names, at_us);
 
     arena_deinit(&mem);
-    return missing == 0 && (!start_order_unmet(&c->catalog, service_spec(&c->catalog, s)) ||
+    return missing == 0 && (!start_order_find_unmet(&c->catalog, service_spec(&c->catalog, s)) ||
                             start_order_has_begun(s, &s->row.spec, /* self= */ NULL));
 }
 
 /* Whether the new version added this stateful slot. The previous version would initialise its data for a group of
  * the wrong size. */
-static bool is_added(const struct context *c, const struct turn *t, const struct service *s,
-                     const struct local *i, const struct ulid *before)
+static bool is_added_slot(const struct context *c, const struct turn *t, const struct service *s,
+                          const struct local *i, const struct ulid *before)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
     uint32_t number = slot_number(&i->slot);
@@ -117,8 +118,8 @@ bool rolling_fallback_version(const struct context *c, const struct turn *t, con
     struct progress p;
 
     if (!s || s->has_verdict || !s->row.served || i->started_ms ||
-        !version_before(t->state, &s->id, &s->row.spec, ret) || is_added(c, t, s, i, ret) ||
-        has_predecessor(&c->catalog, s, i))
+        !version_find_previous(t->state, &s->id, &s->row.spec, ret) ||
+        is_added_slot(c, t, s, i, ret) || has_predecessor(&c->catalog, s, i))
         return false;
     progress_compute(&c->catalog, s, &p);
     return p.unhealthy_new && !p.updated && !ulid_equal(instance_id(p.unhealthy_new), &i->id);
@@ -176,9 +177,9 @@ static bool is_next_to_update(const struct context *c, const struct turn *t,
     if (i->state != INSTANCE_STATE_RUNNING)
         return p.updated > 0;
     /* Also updates the peak of healthy slots. */
-    bool back = has_health_recovered(t, s, &i->rollout_wait, &p, at_us);
+    bool recovered = has_health_recovered(t, s, &i->rollout_wait, &p, at_us);
 
-    bool next = back && p.next && ulid_equal(instance_id(p.next), &i->id) &&
+    bool next = recovered && p.next && ulid_equal(instance_id(p.next), &i->id) &&
                 is_recovery_wait_over(t, &i->rollout_wait, &p, at_us);
 
     return (next || is_in_batch(c, s, i, &p, starts_first)) && are_needs_met(c, t, s, at_us);
@@ -208,7 +209,7 @@ static enum difference follow_spec(struct context *c, struct turn *t, struct loc
     if (i->state == INSTANCE_STATE_RUNNING &&
         (spec->check.kind != CHECK_KIND_NONE || spec->liveness) && !spec_same_check(i->spec, spec))
         return DIFF_CHECK;
-    apply_spec_in_place(c, t, i, /* other_check= */ false);
+    apply_spec_in_place(c, t, i, /* check_changed= */ false);
     return DIFF_NONE;
 }
 
@@ -224,7 +225,7 @@ static enum difference find_difference(struct context *c, struct turn *t, struct
                                        const struct service *s, const char **ret_why,
                                        kith_time *at_us)
 {
-    bool values, moved;
+    bool new_values, moved;
     enum difference spec = follow_spec(c, t, i, s);
 
     *ret_why = "restarts with a new specification";
@@ -234,9 +235,9 @@ static enum difference find_difference(struct context *c, struct turn *t, struct
         *ret_why = "restarts by a command";
         return DIFF_PROCESS;
     }
-    values = i->spec->on_change != ON_CHANGE_IGNORE &&
-             i->values_hash != values_hash(&c->catalog, i->spec);
-    if (values && values_settled(&c->catalog, i->spec, t->now_us, at_us)) {
+    new_values = i->spec->on_change != ON_CHANGE_IGNORE &&
+                 i->values_hash != values_hash(&c->catalog, i->spec);
+    if (new_values && values_are_stable(&c->catalog, i->spec, t->now_us, at_us)) {
         *ret_why = "restarts with new endpoints";
         return DIFF_VALUES;
     }
@@ -245,17 +246,17 @@ static enum difference find_difference(struct context *c, struct turn *t, struct
         *ret_why = "restarts at the new address of its host";
         return DIFF_PROCESS;
     }
-    return values || moved ? DIFF_UNSETTLED : DIFF_NONE;
+    return new_values || moved ? DIFF_UNSETTLED : DIFF_NONE;
 }
 
 /* The number of healthy slots must be recorded before the first instance restarts. */
 static void record_peak_healthy(const struct context *c, const struct service *s,
-                                struct rollout_wait *b)
+                                struct rollout_wait *rollout)
 {
-    uint32_t healthy = progress_healthy(&c->catalog, s);
+    uint32_t healthy = progress_count_healthy(&c->catalog, s);
 
-    if (healthy > b->peak_healthy)
-        b->peak_healthy = healthy;
+    if (healthy > rollout->peak_healthy)
+        rollout->peak_healthy = healthy;
 }
 
 /* An instance without ports on the host's network may listen on a port that Kith does not know, or be a singleton. */
@@ -277,8 +278,8 @@ static bool is_known_by_address(const struct catalog *c, const struct service *s
 
     SERVICES_FOREACH(user, c)
     {
-        if (user != s && service_needs(c, user, s) && service_active(c, user) &&
-            spec_uses(service_spec(c, user), "endpoint"))
+        if (user != s && service_needs(c, user, s) && service_is_active(c, user) &&
+            spec_uses_variable(service_spec(c, user), "endpoint"))
             return true;
     }
     return false;
@@ -310,12 +311,12 @@ static bool needs_single_writer(const struct service_spec *spec, bool several)
 static bool may_start_first(const struct context *c, const struct service *s, const struct local *i,
                             const struct service_spec *next)
 {
-    bool several = service_wanted(&c->catalog, s) > 1;
+    bool several = service_wanted_count(&c->catalog, s) > 1;
     bool shares = several && (i->spec->count > 1 || i->spec->scale.max > 1);
 
     if (next->order != UPDATE_ORDER_DEFAULT)
         return next->order == UPDATE_ORDER_START_FIRST;
-    if (several && (ulid_equal(&i->spec_id, &s->row.spec) || spec_uses(next, "slot")))
+    if (several && (ulid_equal(&i->spec_id, &s->row.spec) || spec_uses_variable(next, "slot")))
         return false;
     return !needs_single_writer(i->spec, shares) && !needs_single_writer(next, shares);
 }
@@ -325,7 +326,7 @@ static bool may_overlap(const struct context *c, const struct service *s, const 
 {
     const struct service_spec *next = service_spec(&c->catalog, s);
 
-    return i->state == INSTANCE_STATE_RUNNING && !i->previous_addr && !service_every_host(s) &&
+    return i->state == INSTANCE_STATE_RUNNING && !i->previous_addr && !service_is_per_host(s) &&
            has_no_port_conflict(i->spec, next->order) && has_no_port_conflict(next, next->order) &&
            may_start_first(c, s, i, next) && !next->apart && !hold_tracks_data(i->spec) &&
            !hold_tracks_data(next) && i->spec->partition == PARTITION_AVAILABLE &&
@@ -379,7 +380,7 @@ enum rolling rolling_decide(struct context *c, struct turn *t, struct local *i,
         if (!is_next_to_update(c, t, s, i, /* starts_first= */ false, at_us) ||
             is_last_healthy(c, s, i))
             return ROLLING_WAITS;
-        apply_spec_in_place(c, t, i, /* other_check= */ true);
+        apply_spec_in_place(c, t, i, /* check_changed= */ true);
         return ROLLING_CURRENT;
     case DIFF_PROCESS:
         break;

@@ -83,7 +83,7 @@ bool run_here_may_start(struct locals *locals, struct context *c, struct turn *t
     if (is_granted_here(c, &grant) && (!grant.attempt || grant.attempt == i->run_attempt))
         return true;
     if (is_forgotten(c, &grant, i))
-        return false; /* run_here_review() ends it */
+        return false; /* run_here_report_skipped() ends it */
     if (is_granted_elsewhere(c, &grant)) {
         local_set_reason(i, "another host runs it");
         lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
@@ -91,7 +91,7 @@ bool run_here_may_start(struct locals *locals, struct context *c, struct turn *t
     }
     i->run_previous = grant.node;
     i->run_previous_attempt = grant.attempt;
-    locals->claims = i->claims = true;
+    locals->has_requests = i->awaits_grant = true;
     set_wait_reason(c, i);
     local_write(c, t, i);
     return false;
@@ -121,7 +121,8 @@ static void report_superseded(const struct context *c, struct turn *t, struct lo
     arena_deinit(&mem);
 }
 
-void run_here_review(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+void run_here_report_skipped(struct locals *locals, struct context *c, struct turn *t,
+                             struct local *i)
 {
     if (!i->run_ms || i->phase != PHASE_IDLE || i->started_ms || i->done)
         return;
@@ -161,13 +162,13 @@ static bool may_be_granted(const struct locals *locals, const struct turn *t, co
     return latest && later < RUN_HERE_KEPT;
 }
 
-bool run_here_is_witness(const struct locals *locals, const struct context *c, const struct turn *t,
-                         const struct local *i)
+bool run_here_has_unused_grant(const struct locals *locals, const struct context *c,
+                               const struct turn *t, const struct local *i)
 {
     if (!i->run_ms || i->run_superseded || (i->state != INSTANCE_STATE_REFUSED && !is_unstarted(i)))
         return false;
     struct job_run grant = grant_of(t, i);
-    bool may_have_claimed = i->state == INSTANCE_STATE_STOPPED || i->claim_us;
+    bool may_have_claimed = i->state == INSTANCE_STATE_STOPPED || i->claim_retry_us;
 
     return is_granted_here(c, &grant) ||
            (is_unstarted(i) && may_have_claimed && may_be_granted(locals, t, i));
@@ -187,7 +188,7 @@ bool run_here_is_withdrawn(const struct context *c, const struct turn *t, const 
     return !is_granted_here(c, &grant);
 }
 
-bool run_here_is_kept(const struct locals *locals, const struct local *i)
+bool run_here_is_in_history(const struct locals *locals, const struct local *i)
 {
     uint32_t later = 0;
     struct local *other;

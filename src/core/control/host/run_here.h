@@ -21,15 +21,16 @@ bool run_here_may_retry(const struct context *c, const struct turn *t, const str
 /* Whether a pending run is neither placed on this host nor granted to it. */
 bool run_here_is_withdrawn(const struct context *c, const struct turn *t, const struct local *i);
 /* For PHASE_IDLE. Whether this is one of the job's last RUN_HERE_KEPT finished runs. */
-bool run_here_is_kept(const struct locals *locals, const struct local *i);
+bool run_here_is_in_history(const struct locals *locals, const struct local *i);
 
 /* Reports a run that this host was granted and will not start: because it may have started it before, or because the
  * other side of a partition placed a run for another time. */
-void run_here_review(struct locals *locals, struct context *c, struct turn *t, struct local *i);
+void run_here_report_skipped(struct locals *locals, struct context *c, struct turn *t,
+                             struct local *i);
 /* Whether this host was granted the run, or may be, and did not start it. The row must stay as proof of that until
  * the run starts here or is granted to another host. */
-bool run_here_is_witness(const struct locals *locals, const struct context *c, const struct turn *t,
-                         const struct local *i);
+bool run_here_has_unused_grant(const struct locals *locals, const struct context *c,
+                               const struct turn *t, const struct local *i);
 /* Whether a run that this host could not start must fail instead of moving on, because other hosts have had their
  * chance. */
 bool run_here_must_fail(const struct turn *t, const struct local *i);

@@ -23,7 +23,7 @@ static const struct instance *find_previous(const struct context *c, const struc
 
     if (!s)
         return NULL;
-    at = instances_of_slot(service_instances(s), &i->slot);
+    at = instances_seek_slot(service_instances(s), &i->slot);
     for (; (other = sorted_list_at(service_instances(s), at)) != NULL &&
            instance_is_in_slot(other, &i->slot);
          at = sorted_list_next(service_instances(s), at)) {
@@ -37,7 +37,7 @@ static bool owner_may_start(struct context *c, struct turn *t, struct local *i)
 {
     const struct instance *other = find_previous(c, i);
 
-    i->lease.awaits = other != NULL;
+    i->lease.awaits_previous = other != NULL;
     if (!other)
         return true;
     local_set_reason(i, "waits until the previous instance of its slot on " BYTES_FMT " has exited",

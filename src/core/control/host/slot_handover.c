@@ -22,13 +22,13 @@ bool slot_handover_is_leaving(const struct context *c, const struct local *i)
 }
 
 static void set_move_target(struct context *c, struct turn *t, const struct local *i,
-                            const struct ulid *to, bool returns, const char *why)
+                            const struct ulid *to, bool moves_back, const char *why)
 {
     struct bytes reason = bytes_str(why);
     struct placement_row row = {.node = c->self,
                                 .instance = i->id,
                                 .to = *to,
-                                .returned = returns,
+                                .returned = moves_back,
                                 .reasons = &reason,
                                 .reasons_n = 1};
 
@@ -47,9 +47,9 @@ static void confirm_or_move_back(struct context *c, struct turn *t, const struct
                                  const struct placement *p)
 {
     if (i->started_ok)
-        set_move_target(c, t, i, &c->self, /* returns= */ false, "it moved here with its data");
+        set_move_target(c, t, i, &c->self, /* moves_back= */ false, "it moved here with its data");
     else if (slot_handover_cannot_run(i) && node_is_alive(&c->catalog, &p->row.came_from))
-        set_move_target(c, t, i, &p->row.came_from, /* returns= */ true,
+        set_move_target(c, t, i, &p->row.came_from, /* moves_back= */ true,
                         "it cannot run on this host: it moves back with its data");
 }
 
@@ -60,22 +60,22 @@ static void follow_volume(struct context *c, struct turn *t, const struct local 
 
     if (ulid_equal(&data.node, &c->self) &&
         !ulid_equal(volume_destination(v), is_moving_away(c, p) ? &p->row.to : &c->self))
-        set_move_target(c, t, i, volume_destination(v), /* returns= */ false,
+        set_move_target(c, t, i, volume_destination(v), /* moves_back= */ false,
                         "it follows its volumes");
 }
 
-void slot_handover_offer(struct place *place, struct context *c, struct turn *t, struct local *i,
-                         kith_time *at_us)
+void slot_handover_plan_move(struct place *place, struct context *c, struct turn *t,
+                             struct local *i, kith_time *at_us)
 {
     const struct placement *p = hold_tracks_data(i->spec) && i->slot.len != SLOT_NODE_LEN
                                     ? local_own_placement(c, i)
                                     : NULL;
-    const struct volume *anchor = p ? volumes_anchor(&c->catalog, i->spec) : NULL;
+    const struct volume *anchor = p ? volumes_find_anchor(&c->catalog, i->spec) : NULL;
     struct ulid to;
 
-    if (hold_volume(&c->catalog, p)) {
+    if (hold_find_volume(&c->catalog, p)) {
         if (is_moving_away(c, p))
-            set_move_target(c, t, i, &c->self, /* returns= */ false,
+            set_move_target(c, t, i, &c->self, /* moves_back= */ false,
                             "its data directory is a volume");
         return;
     }
@@ -87,19 +87,19 @@ void slot_handover_offer(struct place *place, struct context *c, struct turn *t,
         confirm_or_move_back(c, t, i, p);
         return;
     }
-    if (!p || !drains_has(&c->drains, &c->self) || p->row.returned || hold_host_path(i->spec) ||
-        !instance_state_has_process(i->state) ||
+    if (!p || !drains_has(&c->drains, &c->self) || p->row.returned ||
+        hold_find_host_path(i->spec) || !instance_state_has_process(i->state) ||
         (is_moving_away(c, p) && node_is_alive(&c->catalog, &p->row.to)))
         return;
-    if (t->now_us < i->offered_us + SLOT_HANDOVER_RETRY) {
-        *at_us = kith_time_min(*at_us, i->offered_us + SLOT_HANDOVER_RETRY);
+    if (t->now_us < i->target_search_us + SLOT_HANDOVER_RETRY) {
+        *at_us = kith_time_min(*at_us, i->target_search_us + SLOT_HANDOVER_RETRY);
         return;
     }
-    i->offered_us = t->now_us;
-    *at_us = kith_time_min(*at_us, i->offered_us + SLOT_HANDOVER_RETRY);
-    if (place_target(place, c, t, catalog_get(&c->catalog, &i->service), &i->slot,
-                     /* wanted= */ NULL, &to))
-        set_move_target(c, t, i, &to, /* returns= */ false,
+    i->target_search_us = t->now_us;
+    *at_us = kith_time_min(*at_us, i->target_search_us + SLOT_HANDOVER_RETRY);
+    if (place_pick_target(place, c, t, catalog_get(&c->catalog, &i->service), &i->slot,
+                          /* wanted= */ NULL, &to))
+        set_move_target(c, t, i, &to, /* moves_back= */ false,
                         "its host is drained: it moves with its data");
 }
 
@@ -108,7 +108,7 @@ void slot_handover_offer(struct place *place, struct context *c, struct turn *t,
 bool slot_handover_send_job(struct context *c, struct turn *t, const struct service *s,
                             const struct ulid *to, const struct ulid *cause)
 {
-    const struct placement *p = service_placements(s);
+    const struct placement *p = service_first_placement(s);
     struct slot slot = p->slot;
     struct bytes reason = bytes_str("its data moves between two runs");
     struct placement_row row = {.node = p->row.node,
@@ -122,38 +122,39 @@ bool slot_handover_send_job(struct context *c, struct turn *t, const struct serv
     return place_write(c, t, s, &slot, &row);
 }
 
-static void offer_job(struct place *place, struct context *c, struct turn *t, struct service *s)
+static void plan_job_move(struct place *place, struct context *c, struct turn *t, struct service *s)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
-    const struct placement *p = service_placements(s);
+    const struct placement *p = service_first_placement(s);
     struct data_location data = hold_locate(&c->catalog, p);
     struct ulid to = {0};
 
-    if (!hold_tracks_data(spec) || !ulid_equal(&data.node, &c->self) || hold_volume(&c->catalog, p))
+    if (!hold_tracks_data(spec) || !ulid_equal(&data.node, &c->self) ||
+        hold_find_volume(&c->catalog, p))
         return;
-    const struct volume *anchor = volumes_anchor(&c->catalog, spec);
+    const struct volume *anchor = volumes_find_anchor(&c->catalog, spec);
 
     if (anchor)
         to = anchor->home;
     else if (!drains_has(&c->drains, &c->self) || spec->data != DATA_KIND_STATE ||
-             hold_host_path(spec) || node_is_alive(&c->catalog, &p->row.to) ||
-             !place_target(place, c, t, s, &p->slot, /* wanted= */ NULL, &to))
+             hold_find_host_path(spec) || node_is_alive(&c->catalog, &p->row.to) ||
+             !place_pick_target(place, c, t, s, &p->slot, /* wanted= */ NULL, &to))
         return;
     if (!ulid_equal(&to, ulid_is_zero(&p->row.to) ? &c->self : &p->row.to))
         (void)slot_handover_send_job(c, t, s, &to, &(struct ulid){0});
 }
 
-void slot_handover_offer_jobs(struct place *place, struct context *c, struct turn *t)
+void slot_handover_plan_jobs(struct place *place, struct context *c, struct turn *t)
 {
     struct service *s;
 
     if ((!drains_has(&c->drains, &c->self) && !c->catalog.volumes.count) ||
-        members_feature(c->catalog.members) < FEATURE_STORAGE)
+        members_feature_level(c->catalog.members) < FEATURE_STORAGE)
         return;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (s->job && service_placements(s))
-            offer_job(place, c, t, s);
+        if (s->job && service_first_placement(s))
+            plan_job_move(place, c, t, s);
     }
 }
 
@@ -176,13 +177,14 @@ static struct slot_handed handle_job_step(const struct locals *locals, struct co
                                           const struct slot_hand *request)
 {
     const struct service *s = catalog_get(&c->catalog, &request->job);
-    const struct placement *p = s && s->job ? service_placements(s) : NULL;
+    const struct placement *p = s && s->job ? service_first_placement(s) : NULL;
     struct data_location data = hold_locate(&c->catalog, p);
     struct slot_handed response = {
         .instance = request->instance, .step = request->step, .given = ulid_equal(&data.node, to)};
 
     if (!p || !ulid_equal(&data.node, &c->self) || !ulid_equal(&p->row.to, to) ||
-        !ulid_is_zero(&p->row.node) || has_process(locals, &s->id) || hold_volume(&c->catalog, p))
+        !ulid_is_zero(&p->row.node) || has_process(locals, &s->id) ||
+        hold_find_volume(&c->catalog, p))
         return response;
     struct bytes reason = bytes_str("its data has moved");
     struct placement_row row = {.data = request->data,
@@ -199,8 +201,8 @@ static struct slot_handed handle_job_step(const struct locals *locals, struct co
     return response;
 }
 
-bool slot_handover_holds(const struct context *c, const struct local *i, kith_time now_us,
-                         kith_time *ret_until_us)
+bool slot_handover_blocks_start(const struct context *c, const struct local *i, kith_time now_us,
+                                kith_time *ret_until_us)
 {
     if (now_us >= i->handover_until_us)
         return false;
@@ -220,7 +222,7 @@ static void stop_for_move(struct context *c, struct turn *t, struct local *i, co
 
     i->handover_until_us = t->now_us + SLOT_HANDOVER_HOLD;
     if (i->phase == PHASE_UP)
-        lifecycle_stop(c, t, i, /* again= */ false,
+        lifecycle_stop(c, t, i, /* restart= */ false,
                        arena_printf(&mem, "moves to " BYTES_FMT " with its data",
                                     BYTES_ARG(node_name(&c->catalog, to))));
     arena_deinit(&mem);
@@ -252,13 +254,14 @@ static bool transfer_slot(const struct locals *locals, struct context *c, struct
                           const struct local *i, const struct ulid *to,
                           const struct slot_hand *request)
 {
-    bool returns = local_own_placement(c, i)->row.returned;
-    struct bytes reason = bytes_str(returns ? "it moved back: it could not run on the other host"
-                                            : "it moved here with its data");
+    bool moves_back = local_own_placement(c, i)->row.returned;
+    struct bytes reason = bytes_str(moves_back ? "it moved back: it could not run on the other host"
+                                               : "it moved here with its data");
     struct placement_row row = {
-        .came_from =
-            i->started_ok && !returns && !spec_has_volumes(i->spec) ? c->self : (struct ulid){{0}},
-        .returned = returns,
+        .came_from = i->started_ok && !moves_back && !spec_has_volumes(i->spec)
+                         ? c->self
+                         : (struct ulid){{0}},
+        .returned = moves_back,
         .node = *to,
         .instance = request->successor,
         .data = request->data,
@@ -278,7 +281,7 @@ static struct slot_handed handle_instance_step(const struct locals *locals, stru
 {
     const struct placement *p = local_own_placement(c, i);
 
-    if (p && ulid_equal(&p->row.to, to) && !c->leaving && !hold_volume(&c->catalog, p)) {
+    if (p && ulid_equal(&p->row.to, to) && !c->leaving && !hold_find_volume(&c->catalog, p)) {
         if (request->step == HAND_STEP_END)
             stop_for_move(c, t, i, to);
         else if (request->step == HAND_STEP_GO_ON)

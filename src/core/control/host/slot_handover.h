@@ -26,10 +26,10 @@ struct place;
 bool slot_handover_is_leaving(const struct context *c, const struct local *i);
 /* For an instance with data: writes the target host into its placement if it must move, because of a drain, its
  * volumes or a failed move. */
-void slot_handover_offer(struct place *place, struct context *c, struct turn *t, struct local *i,
-                         kith_time *at_us);
+void slot_handover_plan_move(struct place *place, struct context *c, struct turn *t,
+                             struct local *i, kith_time *at_us);
 /* The same for the data of jobs. */
-void slot_handover_offer_jobs(struct place *place, struct context *c, struct turn *t);
+void slot_handover_plan_jobs(struct place *place, struct context *c, struct turn *t);
 /* Starts moving a job's data to a host. The job must have a placement. Returns false if the row could not be
  * written. */
 bool slot_handover_send_job(struct context *c, struct turn *t, const struct service *s,
@@ -38,8 +38,8 @@ bool slot_handover_send_job(struct context *c, struct turn *t, const struct serv
 bool slot_handover_cannot_run(const struct local *i);
 /* Whether a handover forbids a start now. The hold lasts until *ret_until_us at least, unless the move is cancelled
  * or its target dies. */
-bool slot_handover_holds(const struct context *c, const struct local *i, kith_time now_us,
-                         kith_time *ret_until_us);
+bool slot_handover_blocks_start(const struct context *c, const struct local *i, kith_time now_us,
+                                kith_time *ret_until_us);
 
 /* Handles slot_hand, in which the target host asks to stop the instance (HAND_STEP_END), to resume it
  * (HAND_STEP_GO_ON), or to hand over the slot (HAND_STEP_GIVE). */

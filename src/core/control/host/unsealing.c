@@ -34,10 +34,10 @@ static void add_bundle(struct run_secret *all, uint32_t *n, const struct bundle 
 static bool add_secret(const struct context *c, const struct turn *t, struct local *i,
                        struct run_secret *all, struct secret_use use, struct arena *mem)
 {
-    struct run_secret *one = &all[i->run.secrets_n];
-    const char *why = sealing_open(&one->value, c, t->state, use.name, mem);
+    struct run_secret *secret = &all[i->run.secrets_n];
+    const char *why = sealing_open(&secret->value, c, t->state, use.name, mem);
 
-    one->use = use;
+    secret->use = use;
     if (why)
         local_set_reason(i, "waits for the secret " BYTES_FMT ", which %s", BYTES_ARG(use.name),
                          why);
@@ -46,7 +46,7 @@ static bool add_secret(const struct context *c, const struct turn *t, struct loc
     return !why;
 }
 
-bool unsealing_begin(struct context *c, struct turn *t, struct local *i, struct arena *mem)
+bool unsealing_decrypt(struct context *c, struct turn *t, struct local *i, struct arena *mem)
 {
     const struct service_spec *spec = i->spec;
     struct bundle b;
@@ -78,13 +78,13 @@ bool unsealing_begin(struct context *c, struct turn *t, struct local *i, struct 
         !sealing_open(&login.value, c, t->state, login.use.name, mem))
         all[i->run.secrets_n++] = login;
     if (!opened) {
-        unsealing_end(i);
+        unsealing_wipe(i);
         local_write(c, t, i);
     }
     return opened;
 }
 
-void unsealing_end(struct local *i)
+void unsealing_wipe(struct local *i)
 {
     for (uint32_t k = 0; k < i->run.secrets_n; k++) {
         if (i->run.secrets[k].value.len)
@@ -94,12 +94,12 @@ void unsealing_end(struct local *i)
     i->run.secrets_n = 0;
 }
 
-bool unsealing_awaits(struct context *c, struct turn *t, struct local *i)
+bool unsealing_must_wait(struct context *c, struct turn *t, struct local *i)
 {
     struct arena mem = {0};
-    bool awaits = !unsealing_begin(c, t, i, &mem);
+    bool awaits = !unsealing_decrypt(c, t, i, &mem);
 
-    unsealing_end(i);
+    unsealing_wipe(i);
     arena_deinit(&mem);
     return awaits;
 }

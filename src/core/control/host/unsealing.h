@@ -7,12 +7,12 @@
 
 /* Returns true if the instance cannot start, because a secret is not set or not sealed to this host. Its row then
  * shows the reason. */
-bool unsealing_awaits(struct context *c, struct turn *t, struct local *i);
+bool unsealing_must_wait(struct context *c, struct turn *t, struct local *i);
 
 /* Decrypts the secrets into i->run, allocated in mem. Returns false, and fills in nothing, if a secret is
  * unavailable. */
-bool unsealing_begin(struct context *c, struct turn *t, struct local *i, struct arena *mem);
+bool unsealing_decrypt(struct context *c, struct turn *t, struct local *i, struct arena *mem);
 /* Wipes the secrets. Call once the start effect has its own copy. */
-void unsealing_end(struct local *i);
+void unsealing_wipe(struct local *i);
 
 #endif

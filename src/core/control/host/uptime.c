@@ -21,16 +21,16 @@ static void begin_outage(struct uptime *u, kith_time now_us)
     u->outages[u->count++] = (struct outage){.from_us = now_us, .until_us = KITH_NEVER};
 }
 
-void uptime_note(struct uptime *u, bool ready, kith_time now_us)
+void uptime_record(struct uptime *u, bool ready, kith_time now_us)
 {
-    bool out = u->count && u->outages[u->count - 1].until_us == KITH_NEVER;
+    bool in_outage = u->count && u->outages[u->count - 1].until_us == KITH_NEVER;
 
     if (!u->began) {
         u->began = ready;
         u->since_us = now_us;
-    } else if (ready && out) {
+    } else if (ready && in_outage) {
         u->outages[u->count - 1].until_us = now_us;
-    } else if (!ready && !out) {
+    } else if (!ready && !in_outage) {
         begin_outage(u, now_us);
     }
 }

@@ -28,7 +28,7 @@ struct uptime_share {
 
 void uptime_deinit(struct uptime *u); /* leaves it zeroed and reusable */
 /* Call whenever the readiness may have changed. */
-void uptime_note(struct uptime *u, bool ready, kith_time now_us);
+void uptime_record(struct uptime *u, bool ready, kith_time now_us);
 struct uptime_share uptime_of(const struct uptime *u, kith_time window_us, kith_time now_us);
 
 #endif

@@ -44,9 +44,10 @@ static bool is_needed(const struct context *c, const struct service *s, const st
     if (i->state != INSTANCE_STATE_RUNNING || i->being_replaced)
         return false;
     INSTANCES_FOREACH (other, service_instances(s))
-        others += instance_healthy(&c->catalog, other) && !ulid_equal(instance_id(other), &i->id) &&
+        others += instance_is_healthy(&c->catalog, other) &&
+                  !ulid_equal(instance_id(other), &i->id) &&
                   !node_is_restarting(&c->catalog, instance_node(other));
-    return others < service_wanted(&c->catalog, s);
+    return others < service_wanted_count(&c->catalog, s);
 }
 
 /* Checks the local rows first, to avoid a pointless request. */
@@ -56,7 +57,7 @@ static bool is_worth_asking(const struct context *c, const struct local *i,
     const struct instance *other = catalog_placed_instance(&c->catalog, p);
 
     return other && node_is_alive(&c->catalog, &p->row.node) &&
-           instance_healthy(&c->catalog, other) && !is_needed(c, other->service, i);
+           instance_is_healthy(&c->catalog, other) && !is_needed(c, other->service, i);
 }
 
 static void apply_response(struct context *c, struct turn *t, struct local *i)
@@ -71,11 +72,11 @@ static void apply_response(struct context *c, struct turn *t, struct local *i)
         publish_yield(c, t, i, false);
         y->step = YIELD_CONFIRMING;
     }
-    y->response = YIELD_NOTHING;
+    y->response = YIELD_NO_RESPONSE;
 }
 
-bool yield_settle(struct context *c, struct turn *t, struct local *i, const struct placement *p,
-                  kith_time *at_us)
+bool yield_reconcile(struct context *c, struct turn *t, struct local *i, const struct placement *p,
+                     kith_time *at_us)
 {
     struct yield *y = &i->yield;
 
@@ -120,8 +121,8 @@ static bool has_priority(const struct local *i, const struct slot_told *other)
                                               : ulid_compare(&i->id, &other->instance) < 0;
 }
 
-bool yield_settle_local(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                        const struct placement *p, kith_time *at_us)
+bool yield_reconcile_local(struct locals *locals, struct context *c, struct turn *t,
+                           struct local *i, const struct placement *p, kith_time *at_us)
 {
     const struct local *other = local_find(locals, &p->row.instance);
     struct yield *y = &i->yield;
@@ -214,17 +215,17 @@ static bool still_responds(struct lost *lost, const struct context *c, struct tu
     return response == REACH_ACCEPTED || response == REACH_PENDING;
 }
 
-bool yield_awaits(struct lost *lost, const struct context *c, struct turn *t, const struct local *i,
-                  kith_time *at_us)
+bool yield_must_delay_start(struct lost *lost, const struct context *c, struct turn *t,
+                            const struct local *i, kith_time *at_us)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
     const struct placement *p = local_placement(c, i);
-    const struct member *by = p ? members_get(c->catalog.members, &p->row.coordinator) : NULL;
+    const struct member *placer = p ? members_get(c->catalog.members, &p->row.coordinator) : NULL;
     const struct instance *other;
 
-    if (!s || !by || !by->row || by->row->feature >= FEATURE_HOST_QUERY)
+    if (!s || !placer || !placer->row || placer->row->feature >= FEATURE_HOST_QUERY)
         return false;
-    struct sorted_list_pos at = instances_of_slot(service_instances(s), &i->slot);
+    struct sorted_list_pos at = instances_seek_slot(service_instances(s), &i->slot);
 
     for (; (other = sorted_list_at(service_instances(s), at)) != NULL &&
            instance_is_in_slot(other, &i->slot);

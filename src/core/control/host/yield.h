@@ -25,18 +25,18 @@ struct lost;
 
 /* For an instance whose process is up, when `p` names another instance on another host. Returns true if it must stop
  * now. Lowers *at_us to when to call again. */
-bool yield_settle(struct context *c, struct turn *t, struct local *i, const struct placement *p,
-                  kith_time *at_us);
-/* Like yield_settle(), when `p` names a replacement on this host. */
-bool yield_settle_local(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                        const struct placement *p, kith_time *at_us);
+bool yield_reconcile(struct context *c, struct turn *t, struct local *i, const struct placement *p,
+                     kith_time *at_us);
+/* Like yield_reconcile(), when `p` names a replacement on this host. */
+bool yield_reconcile_local(struct locals *locals, struct context *c, struct turn *t,
+                           struct local *i, const struct placement *p, kith_time *at_us);
 /* Cancels any yield. Call when the placement names this instance or none. */
 void yield_cancel(struct context *c, struct turn *t, struct local *i);
 
 /* Whether a start must wait because the slot's previous instance still responds or is being probed. This applies to
  * placements by an earlier release, which assumes that instances stop with their daemon. */
-bool yield_awaits(struct lost *lost, const struct context *c, struct turn *t, const struct local *i,
-                  kith_time *at_us);
+bool yield_must_delay_start(struct lost *lost, const struct context *c, struct turn *t,
+                            const struct local *i, kith_time *at_us);
 
 /* Handle the confirmation request (slot_ask) and its response (slot_told) from other hosts. */
 void yield_on_request(struct locals *locals, struct context *c, struct turn *t,

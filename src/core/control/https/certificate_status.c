@@ -12,24 +12,24 @@ bool certificate_status_is_failing(const struct site_certificate *cert, int64_t 
     if (cert->source == CERTIFICATE_SECRET)
         return row->source == cert->version && row->refusal.len;
     /* The first checks of a new name fail until HAProxy runs. */
-    return certificate_is_ordered(cert) &&
+    return certificate_uses_acme(cert) &&
            (row->error.len ||
             (row->problem.len && now_ms >= row->unreachable_ms + ORDER_MINUTE_MS));
 }
 
-const char *certificate_status_obstacle(const struct context *c, const struct state *state,
-                                        const struct certificates *all)
+const char *certificate_find_obstacle(const struct context *c, const struct state *state,
+                                      const struct certificates *all)
 {
     if (!all->settings.account)
         return NULL;
-    if (members_feature(c->catalog.members) < FEATURE_HTTPS)
+    if (members_feature_level(c->catalog.members) < FEATURE_HTTPS)
         return "some hosts run a version without automatic HTTPS: upgrade them";
     if (!quorum_has_majority(quorum_of(&c->catalog)))
         return "nothing is ordered without a majority of the voters: bring back the missing hosts";
     if (ordering_lacks_lego(c, state))
         return "lego is not installed on any host: run `apt install lego` on the ingress hosts";
     if (all->account.row.account == all->settings.account &&
-        certificate_store_try(c, state, &all->account))
+        certificate_store_check(c, state, &all->account))
         return "this host cannot open the account key yet: if that lasts, run `kith certs disable` and enable it again";
     return NULL;
 }
@@ -83,7 +83,7 @@ static void add_explanation(struct buf *out, const struct site_certificate *cert
 static const char *state_of(const struct context *c, const struct site_certificate *cert,
                             bool blocked, int64_t now_ms)
 {
-    const struct observed_lease *lease = ordering_unfinished(&c->catalog, cert);
+    const struct observed_lease *lease = ordering_find_unfinished(&c->catalog, cert);
     bool served = certificate_is_served(cert, now_ms);
 
     if (served && now_ms >= cert->row.not_after_ms)
@@ -104,19 +104,19 @@ static struct bytes source_of(const struct site_certificate *cert, struct arena 
                                                        : "");
 }
 
-struct certificate_info certificate_status(const struct context *c, const struct turn *t,
-                                           const struct certificates *all,
-                                           const struct site_certificate *cert,
-                                           const char *obstacle, struct arena *mem)
+struct certificate_info certificate_describe(const struct context *c, const struct turn *t,
+                                             const struct certificates *all,
+                                             const struct site_certificate *cert,
+                                             const char *obstacle, struct arena *mem)
 {
     int64_t now_ms = t->wall_us / KITH_MS, due_ms = order_policy_due_ms(cert, &all->settings);
     bool served = certificate_is_served(cert, now_ms);
-    bool blocked = obstacle && certificate_is_ordered(cert) && due_ms <= now_ms;
+    bool blocked = obstacle && certificate_uses_acme(cert) && due_ms <= now_ms;
     struct buf message = {0};
 
     if (blocked) {
         add_sentence(&message, bytes_str(obstacle));
-    } else if (served && certificate_store_try(c, t->state, cert)) {
+    } else if (served && certificate_store_check(c, t->state, cert)) {
         blocked = true;
         add_sentence(
             &message,
@@ -134,7 +134,7 @@ struct certificate_info certificate_status(const struct context *c, const struct
         .next_ms = due_ms == ORDER_NEVER ? 0
                    : due_ms > now_ms     ? due_ms
                                          : now_ms,
-        .message = wire_text_make(mem, buf_bytes(&message), CERTIFICATE_INFO_MESSAGE_MAX)};
+        .message = wire_text_sanitize(mem, buf_bytes(&message), CERTIFICATE_INFO_MESSAGE_MAX)};
 
     buf_deinit(&message);
     return info;

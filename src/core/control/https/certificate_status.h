@@ -9,13 +9,13 @@
 bool certificate_status_is_failing(const struct site_certificate *cert, int64_t now_ms);
 
 /* Returns the problem that blocks all orders, with its remedy, or NULL. */
-const char *certificate_status_obstacle(const struct context *c, const struct state *state,
-                                        const struct certificates *all);
+const char *certificate_find_obstacle(const struct context *c, const struct state *state,
+                                      const struct certificates *all);
 
 /* The result's strings are allocated in mem or borrowed from `cert`. */
-struct certificate_info certificate_status(const struct context *c, const struct turn *t,
-                                           const struct certificates *all,
-                                           const struct site_certificate *cert,
-                                           const char *obstacle, struct arena *mem);
+struct certificate_info certificate_describe(const struct context *c, const struct turn *t,
+                                             const struct certificates *all,
+                                             const struct site_certificate *cert,
+                                             const char *obstacle, struct arena *mem);
 
 #endif

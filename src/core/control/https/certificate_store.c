@@ -55,7 +55,7 @@ static int store_sealed(const struct context *c, struct turn *t, struct bytes na
 
     keys_mac(&key, bytes_of(c->own_key.secret.b, sizeof(c->own_key.secret.b)),
              "kith certificate's key", name);
-    struct secret_row secret = {.value = sealed_value(name, value, &key, mem),
+    struct secret_row secret = {.value = sealed_value_make(name, value, &key, mem),
                                 .set_ms = t->wall_us / KITH_MS};
     int r = sealing_put(c, t, name, secret, &key);
 
@@ -103,8 +103,8 @@ void certificate_store_wipe(struct bytes value)
         keys_wipe((void *)(uintptr_t)value.data, value.len);
 }
 
-const char *certificate_store_try(const struct context *c, const struct state *state,
-                                  const struct site_certificate *cert)
+const char *certificate_store_check(const struct context *c, const struct state *state,
+                                    const struct site_certificate *cert)
 {
     struct arena mem = {0};
     struct bytes value = {0};
@@ -136,13 +136,13 @@ static void delete_all(struct context *c, struct turn *t, const struct ulid *id,
 
 void certificate_store_prune(struct context *c, struct turn *t, struct certificates *all)
 {
-    const struct bytes every = {0};
+    const struct bytes no_prefix = {0};
     int64_t now_ms = t->wall_us / KITH_MS;
     struct arena mem = {0};
     struct ulid id;
 
-    for (const struct row *at = state_first(t->state, TABLE_ID_CERTIFICATE, every); at;
-         at = state_next(t->state, at, every)) {
+    for (const struct row *at = state_first(t->state, TABLE_ID_CERTIFICATE, no_prefix); at;
+         at = state_next(t->state, at, no_prefix)) {
         memcpy(id.b, at->key.data, sizeof(id.b));
         struct certificate_row row = certificate_row_get(t->state, &id, &mem);
 

@@ -24,8 +24,8 @@ const char *certificate_store_open(struct bytes *ret, const struct context *c,
                                    const struct state *state, const struct site_certificate *cert,
                                    struct arena *mem);
 /* Returns NULL, or why this host cannot decrypt the certificate. */
-const char *certificate_store_try(const struct context *c, const struct state *state,
-                                  const struct site_certificate *cert);
+const char *certificate_store_check(const struct context *c, const struct state *state,
+                                    const struct site_certificate *cert);
 void certificate_store_wipe(struct bytes value);
 
 /* Deletes the rows, keys and leases that no name needs, a week after their last change and once they have expired. */

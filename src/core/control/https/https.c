@@ -10,24 +10,24 @@ void https_deinit(struct https *h)
 
 static void schedule_now(struct https *h, struct context *c, const struct turn *t)
 {
-    h->at_us = t->now_us;
+    h->deadline_us = t->now_us;
     c->deadline_us = kith_time_min(c->deadline_us, t->now_us);
 }
 
 static bool is_relevant(const struct row *row)
 {
     if (row->table == TABLE_ID_LEASE) /* only those of certificate orders */
-        return row->key.len && row->key.data[0] == CERTIFICATE_ID_MARK;
+        return row->key.len && row->key.data[0] == CERTIFICATE_ID_PREFIX;
     return table_feeds(row->table, FEEDS_HTTPS);
 }
 
-void https_row(struct https *h, struct context *c, const struct turn *t, const struct row *row)
+void https_on_row(struct https *h, struct context *c, const struct turn *t, const struct row *row)
 {
     if (is_relevant(row) && (h->used || certificates_are_used(&c->catalog, t->state)))
         schedule_now(h, c, t);
 }
 
-void https_listen(struct https *h, const struct context *c, struct turn *t, bool listens)
+void https_set_listening(struct https *h, const struct context *c, struct turn *t, bool listens)
 {
     bool changed = listens != h->listens;
     struct arena mem = {0};
@@ -69,22 +69,24 @@ static struct https_totals count_totals(const struct certificates *all, int64_t 
     return totals;
 }
 
-kith_time https_settle(struct https *h, struct key_store *store, struct context *c, struct turn *t)
+kith_time https_reconcile(struct https *h, struct key_store *store, struct context *c,
+                          struct turn *t)
 {
     bool was_used = h->used;
     struct arena mem = {0};
 
-    if (t->now_us < h->at_us)
-        return h->at_us;
+    if (t->now_us < h->deadline_us)
+        return h->deadline_us;
     h->used = certificates_are_used(&c->catalog, t->state);
-    h->at_us = h->used ? t->now_us + HTTPS_POLL : KITH_NEVER;
+    h->deadline_us = h->used ? t->now_us + HTTPS_POLL : KITH_NEVER;
     if (!h->used && !was_used)
-        return h->at_us;
+        return h->deadline_us;
     struct certificates all = certificates_list(&c->catalog, t->state, &mem);
 
     serving_update(&h->serving, c, t, &all, h->listens);
     h->totals = count_totals(&all, t->wall_us / KITH_MS);
-    h->at_us = kith_time_min(h->at_us, ordering_settle(&h->ordering, store, c, t, &all));
+    h->deadline_us =
+        kith_time_min(h->deadline_us, ordering_reconcile(&h->ordering, store, c, t, &all));
     arena_deinit(&mem);
-    return h->at_us;
+    return h->deadline_us;
 }

@@ -13,7 +13,7 @@ struct https { /* valid when zeroed */
     struct ordering ordering;
     struct serving serving;
     bool used, listens;
-    kith_time at_us;
+    kith_time deadline_us;
     struct https_totals {
         uint32_t valid, failing;
         int64_t first_expiry_ms; /* 0: none is served */
@@ -23,13 +23,14 @@ struct https { /* valid when zeroed */
 void https_deinit(struct https *h);
 
 /* Call for any changed row, after the catalog has been updated. */
-void https_row(struct https *h, struct context *c, const struct turn *t, const struct row *row);
+void https_on_row(struct https *h, struct context *c, const struct turn *t, const struct row *row);
 /* Sets whether this host's ingress listens. Its certificates are sent immediately, before HAProxy is configured. */
-void https_listen(struct https *h, const struct context *c, struct turn *t, bool listens);
+void https_set_listening(struct https *h, const struct context *c, struct turn *t, bool listens);
 /* Handles EVENT_ACME. */
 void https_on_result(struct https *h, struct context *c, struct turn *t,
                      const struct acme_result *result);
 /* If due, updates the served certificates and advances the orders. Returns the next deadline. */
-kith_time https_settle(struct https *h, struct key_store *store, struct context *c, struct turn *t);
+kith_time https_reconcile(struct https *h, struct key_store *store, struct context *c,
+                          struct turn *t);
 
 #endif

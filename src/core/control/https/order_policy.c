@@ -68,8 +68,8 @@ int64_t order_policy_takeover_ms(const struct site_certificate *cert, uint64_t u
 
 /* ---- before an order ---- */
 
-bool order_policy_checked(struct certificate_row *row, const struct acme_result *result,
-                          int64_t now_ms)
+bool order_policy_on_check(struct certificate_row *row, const struct acme_result *result,
+                           int64_t now_ms)
 {
     row->problem = result->error;
     if (result->outcome == ACME_OUTCOME_DONE) {
@@ -104,7 +104,7 @@ static void count_use(struct budget *b, int64_t until_ms, int64_t now_ms)
 }
 
 struct budgets {
-    struct budget cluster, author, limited;
+    struct budget cluster, author, non_admin;
 };
 
 /* Rows outlive their names by a week, so removing a name frees nothing. */
@@ -124,7 +124,7 @@ static struct budgets count_budgets(const struct site_certificate *cert, const s
                       now_ms);
         if (!other.author.len || bytes_equal(other.name, cert->name))
             continue;
-        count_use(&b.limited, other.new_ms + ORDER_WEEK_MS, now_ms);
+        count_use(&b.non_admin, other.new_ms + ORDER_WEEK_MS, now_ms);
         if (bytes_equal(other.author, cert->author))
             count_use(&b.author, other.new_ms + ORDER_WEEK_MS, now_ms);
     }
@@ -154,7 +154,7 @@ static bool fits_budgets(struct site_certificate *cert, const struct state *stat
     if (cert->author.len && !row->issued_by && !row->retry &&
         (!check_budget(row, b.author, ORDER_AUTHOR_MAX, "new names in a week for one team", advice,
                        mem) ||
-         !check_budget(row, b.limited, ORDER_LIMITED_MAX, "new names in a week for all teams",
+         !check_budget(row, b.non_admin, ORDER_LIMITED_MAX, "new names in a week for all teams",
                        advice, mem)))
         return false;
     return check_budget(row, b.cluster, ORDER_CLUSTER_MAX, "orders in 3 hours",
@@ -230,8 +230,8 @@ static void record_failure(struct certificate_row *row, const struct acme_result
         row->next_ms = now_ms + smaller_ms(wait_ms, ORDER_BACKOFF_MS);
 }
 
-void order_policy_ended(struct certificate_row *row, const struct acme_result *result,
-                        const struct https_settings *s, int64_t now_ms)
+void order_policy_on_result(struct certificate_row *row, const struct acme_result *result,
+                            const struct https_settings *s, int64_t now_ms)
 {
     row->retry = CERTIFICATE_RETRY_NONE;
     row->outcome = result->outcome;
@@ -251,7 +251,7 @@ void order_policy_ended(struct certificate_row *row, const struct acme_result *r
 
 /* ---- kith certs retry ---- */
 
-static const char *with_timestamp(const char *text, int64_t at_ms, struct arena *mem)
+static const char *append_timestamp(const char *text, int64_t at_ms, struct arena *mem)
 {
     struct buf time = {0};
 
@@ -262,13 +262,13 @@ static const char *with_timestamp(const char *text, int64_t at_ms, struct arena 
     return ret;
 }
 
-static const char *why_no_order(const struct site_certificate *cert, bool force, int64_t now_ms,
-                                struct arena *mem)
+static const char *check_retry_allowed(const struct site_certificate *cert, bool force,
+                                       int64_t now_ms, struct arena *mem)
 {
     const struct certificate_row *row = &cert->row;
 
     if (row->ordered_ms_n == RECENT_MAX && row->ordered_ms[0] > now_ms - ORDER_HOUR_MS)
-        return with_timestamp(
+        return append_timestamp(
             "it was ordered 4 times within an hour, close to the CA's limit: try again after",
             smaller_ms(row->ordered_ms[0], now_ms) + ORDER_HOUR_MS, mem);
     if (force)
@@ -276,21 +276,21 @@ static const char *why_no_order(const struct site_certificate *cert, bool force,
     if (now_ms < renewal_due_ms(cert))
         return "its certificate is not due for renewal: add --force to replace it";
     if (row->outcome == ACME_OUTCOME_RATE_LIMITED && row->next_ms > now_ms)
-        return with_timestamp("the CA has limited the rate: add --force, or wait until",
-                              row->next_ms, mem);
+        return append_timestamp("the CA has limited the rate: add --force, or wait until",
+                                row->next_ms, mem);
     return NULL;
 }
 
 const char *order_policy_retry(struct site_certificate *cert, bool force, int64_t now_ms,
                                struct arena *mem)
 {
-    const char *why =
-        certificate_is_ordered(cert) ? why_no_order(cert, force, now_ms, mem) : cert->why_none;
+    const char *why = certificate_uses_acme(cert) ? check_retry_allowed(cert, force, now_ms, mem)
+                                                  : cert->why_none;
 
     if (why)
         return why;
     cert->row.retry = force ? CERTIFICATE_RETRY_FORCE : CERTIFICATE_RETRY_NOW;
-    if (certificate_is_ordered(cert))
+    if (certificate_uses_acme(cert))
         cert->row.next_ms = 0;
     return NULL;
 }

@@ -29,15 +29,15 @@ int64_t order_policy_takeover_ms(const struct site_certificate *cert, uint64_t u
 
 /* Applies the result of a name's reachability check. Returns true if it should be ordered now. The row borrows from
  * the result. */
-bool order_policy_checked(struct certificate_row *row, const struct acme_result *result,
-                          int64_t now_ms);
+bool order_policy_on_check(struct certificate_row *row, const struct acme_result *result,
+                           int64_t now_ms);
 /* Counts an order in the row. Returns false if a budget is used up; the row then shows until when. Allocates the
  * row's strings and lists in mem. */
 bool order_policy_begin(struct site_certificate *cert, const struct state *state, int64_t now_ms,
                         struct arena *mem);
 /* Applies the result of an order, except for the certificate itself. The row borrows from the result. */
-void order_policy_ended(struct certificate_row *row, const struct acme_result *result,
-                        const struct https_settings *s, int64_t now_ms);
+void order_policy_on_result(struct certificate_row *row, const struct acme_result *result,
+                            const struct https_settings *s, int64_t now_ms);
 
 /* Ends the backoff. Returns NULL, or the reason for refusing, in mem. */
 const char *order_policy_retry(struct site_certificate *cert, bool force, int64_t now_ms,

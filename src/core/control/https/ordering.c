@@ -21,7 +21,7 @@ struct pass {
     struct turn *t;
     struct certificates *all;
     int64_t now_ms;
-    kith_time at_us;
+    kith_time deadline_us;
     struct arena mem;
 };
 
@@ -29,12 +29,12 @@ struct pass {
 static bool is_due(struct pass *p, kith_time at_us)
 {
     if (at_us > p->t->now_us)
-        p->at_us = kith_time_min(p->at_us, at_us);
+        p->deadline_us = kith_time_min(p->deadline_us, at_us);
     return at_us <= p->t->now_us;
 }
 
 /* Converts a wall clock time to monotonic time; KITH_NEVER if it is more than a day away. */
-static kith_time from_wall(const struct pass *p, int64_t at_ms)
+static kith_time wall_to_monotonic(const struct pass *p, int64_t at_ms)
 {
     return at_ms > p->now_ms + ORDER_DAY_MS ? KITH_NEVER
                                             : p->t->now_us + (at_ms - p->now_ms) * KITH_MS;
@@ -43,7 +43,7 @@ static kith_time from_wall(const struct pass *p, int64_t at_ms)
 static bool check_write(struct pass *p, int result)
 {
     if (result != 0)
-        p->o->pause_us = p->t->now_us + WRITE_PAUSE;
+        p->o->paused_until_us = p->t->now_us + WRITE_PAUSE;
     return result == 0;
 }
 
@@ -57,7 +57,7 @@ static void emit_task(struct pass *p, const struct order_task *task, struct effe
 static void release_task(struct pass *p, struct order_task *task)
 {
     effects_add(p->t->out, &(struct effect){.kind = EFFECT_ACME,
-                                            .wait = state_unstored(p->t->state),
+                                            .wait = state_unstored_token(p->t->state),
                                             .acme = {.id = task->id, .task = ACME_TASK_RELEASE}});
     task->phase = ORDER_FREE;
 }
@@ -72,7 +72,7 @@ static struct ulid no_lego_row_id(const struct ulid *node, struct arena *mem)
 struct orderer {
     const struct member *host;
     int64_t no_lego_ms; /* when it last found no lego; 0: it never did */
-    bool selected;
+    bool is_ingress;
 };
 
 /* Hosts without lego take turns, so that an installation on any of them is noticed. */
@@ -80,20 +80,20 @@ static struct orderer elect_orderer(const struct context *c, const struct state 
 {
     const struct members *members = c->catalog.members;
     struct arena mem = {0};
-    struct ingress_settings ingress = ingress_effective(state, &mem);
+    struct ingress_settings ingress = ingress_effective_settings(state, &mem);
     struct orderer best = {0};
 
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         if (!m->row || m->row->feature < FEATURE_HTTPS || m->state != MEMBER_STATE_ALIVE ||
             stalled_nodes_has(&c->catalog.stalled, members, &m->id))
             continue;
-        struct ulid note = no_lego_row_id(&m->id, &mem);
-        struct orderer one = {m, certificate_row_get(state, &note, &mem).changed_ms,
-                              ingress_selects(&ingress, m)};
+        struct ulid row_id = no_lego_row_id(&m->id, &mem);
+        struct orderer candidate = {m, certificate_row_get(state, &row_id, &mem).changed_ms,
+                                    ingress_selects(&ingress, m)};
 
-        if (!best.host || one.no_lego_ms < best.no_lego_ms ||
-            (one.no_lego_ms == best.no_lego_ms && one.selected && !best.selected))
-            best = one;
+        if (!best.host || candidate.no_lego_ms < best.no_lego_ms ||
+            (candidate.no_lego_ms == best.no_lego_ms && candidate.is_ingress && !best.is_ingress))
+            best = candidate;
     }
     arena_deinit(&mem);
     return best;
@@ -104,7 +104,7 @@ bool ordering_lacks_lego(const struct context *c, const struct state *state)
     return elect_orderer(c, state).no_lego_ms != 0;
 }
 
-static void note_lego(struct pass *p, bool missing)
+static void record_lego_status(struct pass *p, bool missing)
 {
     struct ulid id = no_lego_row_id(&p->c->self, &p->mem);
     const struct row *row = state_get(p->t->state, TABLE_ID_CERTIFICATE, ulid_bytes(&id));
@@ -118,15 +118,15 @@ static void note_lego(struct pass *p, bool missing)
 
 /* ---- leases ---- */
 
-static const struct observed_lease *lease_of(const struct catalog *c, const struct ulid *subject)
+static const struct observed_lease *lease_of(const struct catalog *c, const struct ulid *cert_id)
 {
     struct slot slot = slot_ordinal(0);
 
-    return leases_find(&c->leases, subject, &slot);
+    return leases_find(&c->leases, cert_id, &slot);
 }
 
-const struct observed_lease *ordering_unfinished(const struct catalog *c,
-                                                 const struct site_certificate *cert)
+const struct observed_lease *ordering_find_unfinished(const struct catalog *c,
+                                                      const struct site_certificate *cert)
 {
     const struct observed_lease *lease = lease_of(c, &cert->id);
 
@@ -138,7 +138,7 @@ const struct observed_lease *ordering_unfinished(const struct catalog *c,
 
 static bool holds_lease(const struct pass *p, const struct order_task *task)
 {
-    const struct observed_lease *lease = lease_of(&p->c->catalog, &task->subject);
+    const struct observed_lease *lease = lease_of(&p->c->catalog, &task->cert_id);
 
     return lease && ulid_equal(&lease->row.node, &p->c->self) &&
            ulid_equal(&lease->row.instance, &task->id);
@@ -147,7 +147,7 @@ static bool holds_lease(const struct pass *p, const struct order_task *task)
 static void prepare_request(const struct pass *p, struct order_task *task, uint64_t fence,
                             kith_time at_us)
 {
-    const struct observed_lease *lease = lease_of(&p->c->catalog, &task->subject);
+    const struct observed_lease *lease = lease_of(&p->c->catalog, &task->cert_id);
 
     task->request = (struct lease_row){.node = p->c->self,
                                        .instance = task->id,
@@ -164,7 +164,8 @@ static void begin_claim(struct pass *p, struct order_task *task, uint64_t fence)
     task->give_up_us = p->t->now_us + CLAIM_TIMEOUT;
 }
 
-static void claim_next(struct pass *p, struct order_task *task, const struct site_certificate *cert)
+static void claim_next_fence(struct pass *p, struct order_task *task,
+                             const struct site_certificate *cert)
 {
     const struct observed_lease *lease = lease_of(&p->c->catalog, &cert->id);
 
@@ -180,8 +181,8 @@ static void request_lease(struct pass *p, struct order_task *task)
 
     if (!is_due(p, task->request_us))
         return;
-    placement_key_put(&key, &task->subject, &slot);
-    claiming_lease(p->store, p->c, p->t, buf_bytes(&key), &task->request);
+    placement_key_put(&key, &task->cert_id, &slot);
+    claiming_request_lease(p->store, p->c, p->t, buf_bytes(&key), &task->request);
     buf_deinit(&key);
     task->request_us = p->t->now_us + LEASE_REQUEST_RETRY;
     (void)is_due(p, task->request_us);
@@ -208,8 +209,8 @@ static void handle_import_result(struct pass *p, struct site_certificate *cert,
 
 static kith_time due_us(const struct pass *p, const struct site_certificate *cert)
 {
-    const struct observed_lease *lease = ordering_unfinished(&p->c->catalog, cert);
-    kith_time at_us = from_wall(p, order_policy_due_ms(cert, &p->all->settings));
+    const struct observed_lease *lease = ordering_find_unfinished(&p->c->catalog, cert);
+    kith_time at_us = wall_to_monotonic(p, order_policy_due_ms(cert, &p->all->settings));
 
     if (!lease)
         return at_us;
@@ -225,14 +226,14 @@ static kith_time due_us(const struct pass *p, const struct site_certificate *cer
 static void handle_check_result(struct pass *p, struct order_task *task,
                                 struct site_certificate *cert, const struct acme_result *result)
 {
-    note_lego(p, result->outcome == ACME_OUTCOME_NO_LEGO);
+    record_lego_status(p, result->outcome == ACME_OUTCOME_NO_LEGO);
     if (result->outcome == ACME_OUTCOME_NO_LEGO || due_us(p, cert) > p->t->now_us)
         return;
-    bool orders = order_policy_checked(&cert->row, result, p->now_ms) &&
+    bool orders = order_policy_on_check(&cert->row, result, p->now_ms) &&
                   order_policy_begin(cert, p->t->state, p->now_ms, &p->mem);
 
     if (check_write(p, certificate_store_put(p->t, &cert->id, cert->row)) && orders)
-        claim_next(p, task, cert);
+        claim_next_fence(p, task, cert);
 }
 
 static void log_result(struct pass *p, struct bytes name, const struct acme_result *result)
@@ -253,7 +254,7 @@ static void handle_order_result(struct pass *p, struct order_task *task,
                                 const struct acme_result *result)
 {
     struct certificate_row row =
-        cert ? cert->row : certificate_row_get(p->t->state, &task->subject, &p->mem);
+        cert ? cert->row : certificate_row_get(p->t->state, &task->cert_id, &p->mem);
     bool obsolete = !p->all->settings.account || row.directory != task->version;
     bool has_own = cert && cert->source == CERTIFICATE_SECRET && row.imported;
     int r;
@@ -265,13 +266,13 @@ static void handle_order_result(struct pass *p, struct order_task *task,
     }
     row.fence = task->request.fence;
     if (!obsolete)
-        order_policy_ended(&row, result, &p->all->settings, p->now_ms);
+        order_policy_on_result(&row, result, &p->all->settings, p->now_ms);
     if (obsolete || has_own || result->outcome != ACME_OUTCOME_DONE) {
-        r = certificate_store_put(p->t, &task->subject, row);
+        r = certificate_store_put(p->t, &task->cert_id, row);
     } else {
         row.imported = false;
         row.source = 0;
-        r = certificate_store_replace(p->c, p->t, &task->subject, row, result);
+        r = certificate_store_replace(p->c, p->t, &task->cert_id, row, result);
     }
     if (!check_write(p, r)) /* resume_task() fetches the result again */
         return;
@@ -290,12 +291,12 @@ void ordering_on_result(struct ordering *o, struct context *c, struct turn *t,
 
         if (phase == ORDER_FREE || phase == ORDER_CLAIMING || !ulid_equal(&task->id, &result->id))
             continue;
-        struct site_certificate *cert = certificates_find(all, &task->subject);
+        struct site_certificate *cert = certificates_find(all, &task->cert_id);
 
         task->phase = ORDER_FREE;
         if (phase == ORDER_RUNNING)
             handle_order_result(&p, task, cert, result);
-        else if (phase == ORDER_CHECKING && cert && certificate_is_ordered(cert))
+        else if (phase == ORDER_CHECKING && cert && certificate_uses_acme(cert))
             handle_check_result(&p, task, cert, result);
         else if (phase == ORDER_IMPORTING && cert && cert->version == task->version)
             handle_import_result(&p, cert, result);
@@ -342,10 +343,11 @@ static void start_order(struct pass *p, struct order_task *task,
     const char *why = open_secrets(p, &e);
 
     if (why)
-        handle_order_result(p, task, cert,
-                            &(struct acme_result){.outcome = ACME_OUTCOME_NOT_STARTED,
-                                                  .error = wire_text_make(&p->mem, bytes_str(why),
-                                                                          ACME_RESULT_ERROR_MAX)});
+        handle_order_result(
+            p, task, cert,
+            &(struct acme_result){
+                .outcome = ACME_OUTCOME_NOT_STARTED,
+                .error = wire_text_sanitize(&p->mem, bytes_str(why), ACME_RESULT_ERROR_MAX)});
     else
         emit_task(p, task, e);
     certificate_store_wipe(e.pem);
@@ -357,7 +359,7 @@ static void start_order(struct pass *p, struct order_task *task,
  * grant. */
 static void advance_task(struct pass *p, struct order_task *task)
 {
-    const struct observed_lease *lease = lease_of(&p->c->catalog, &task->subject);
+    const struct observed_lease *lease = lease_of(&p->c->catalog, &task->cert_id);
     bool decided = lease && lease->row.number >= task->request.number;
 
     if (decided && !holds_lease(p, task)) {
@@ -365,10 +367,10 @@ static void advance_task(struct pass *p, struct order_task *task)
         return;
     }
     if (task->phase == ORDER_CLAIMING) {
-        const struct site_certificate *cert = certificates_find(p->all, &task->subject);
+        const struct site_certificate *cert = certificates_find(p->all, &task->cert_id);
 
         if (is_due(p, task->give_up_us) ||
-            (decided && (!cert || !ordering_unfinished(&p->c->catalog, cert))))
+            (decided && (!cert || !ordering_find_unfinished(&p->c->catalog, cert))))
             task->phase = ORDER_FREE;
         else if (decided)
             start_order(p, task, cert);
@@ -391,10 +393,10 @@ static struct order_task *find_free_task(struct ordering *o)
     return NULL;
 }
 
-static bool has_task(const struct ordering *o, const struct ulid *subject)
+static bool has_task(const struct ordering *o, const struct ulid *cert_id)
 {
     for (const struct order_task *task = o->tasks; task < o->tasks + ORDERING_TASKS; task++) {
-        if (task->phase != ORDER_FREE && ulid_equal(&task->subject, subject))
+        if (task->phase != ORDER_FREE && ulid_equal(&task->cert_id, cert_id))
             return true;
     }
     return false;
@@ -407,14 +409,14 @@ static bool has_account(const struct pass *p)
 
 static void resume_task(struct pass *p, const struct site_certificate *cert)
 {
-    const struct observed_lease *lease = ordering_unfinished(&p->c->catalog, cert);
+    const struct observed_lease *lease = ordering_find_unfinished(&p->c->catalog, cert);
     struct order_task *task = find_free_task(p->o);
 
     if (!lease || !task || !ulid_equal(&lease->row.node, &p->c->self) ||
-        has_task(p->o, &cert->id) || (certificate_is_ordered(cert) && !has_account(p)) ||
-        !is_due(p, lease->since_us + RESUME_WAIT))
+        has_task(p->o, &cert->id) || (certificate_uses_acme(cert) && !has_account(p)) ||
+        !is_due(p, lease->first_seen_us + RESUME_WAIT))
         return;
-    *task = (struct order_task){.id = lease->row.instance, .subject = cert->id};
+    *task = (struct order_task){.id = lease->row.instance, .cert_id = cert->id};
     begin_claim(p, task, lease->row.fence);
 }
 
@@ -440,8 +442,8 @@ static void start_account(struct pass *p)
 
     if (!task || has_task(p->o, &account->id) || !is_due(p, due_us(p, account)))
         return;
-    *task = (struct order_task){.id = turn_ulid(p->t), .subject = account->id};
-    claim_next(p, task, account);
+    *task = (struct order_task){.id = turn_ulid(p->t), .cert_id = account->id};
+    claim_next_fence(p, task, account);
 }
 
 /* A name and its wildcard have one TXT record. At some DNS providers, one run of lego replaces another's value. */
@@ -459,14 +461,14 @@ static bool is_record_in_use(struct pass *p, const struct site_certificate *cert
 
 /* Returns the due certificate that has waited longest. A new name's wait starts when its service claimed the name,
  * so new names cannot starve renewals. */
-static const struct site_certificate *next_due(struct pass *p)
+static const struct site_certificate *find_next_due(struct pass *p)
 {
     const struct site_certificate *best = NULL;
     int64_t best_ms = 0;
 
     for (const struct site_certificate *cert = p->all->items; cert < p->all->items + p->all->n;
          cert++) {
-        if (!certificate_is_ordered(cert) || has_task(p->o, &cert->id) ||
+        if (!certificate_uses_acme(cert) || has_task(p->o, &cert->id) ||
             !is_due(p, due_us(p, cert)) || is_record_in_use(p, cert))
             continue;
         int64_t since_ms = order_policy_due_ms(cert, &p->all->settings),
@@ -502,13 +504,13 @@ static void start_checks(struct pass *p, int64_t no_lego_ms)
     struct order_task *task;
 
     while ((task = find_free_task(p->o)) != NULL && may_start_order(p) &&
-           (cert = next_due(p)) != NULL &&
-           is_due(p, from_wall(p, no_lego_ms + ORDERING_LEGO_POLL / KITH_MS)) &&
-           !certificate_store_try(p->c, p->t->state, &p->all->account)) {
+           (cert = find_next_due(p)) != NULL &&
+           is_due(p, wall_to_monotonic(p, no_lego_ms + ORDERING_LEGO_POLL / KITH_MS)) &&
+           !certificate_store_check(p->c, p->t->state, &p->all->account)) {
         bool fetches =
             cert->source == CERTIFICATE_HTTP && cert->row.retry != CERTIFICATE_RETRY_FORCE;
 
-        *task = (struct order_task){ORDER_CHECKING, turn_ulid(p->t), .subject = cert->id};
+        *task = (struct order_task){ORDER_CHECKING, turn_ulid(p->t), .cert_id = cert->id};
         emit_task(p, task,
                   (struct effect_acme){.task = ACME_TASK_CHECK,
                                        .name = cert->name,
@@ -519,9 +521,9 @@ static void start_checks(struct pass *p, int64_t no_lego_ms)
 
 static void prune_if_due(struct pass *p)
 {
-    if (p->t->now_us < p->c->started_us + KITH_HOUR || p->t->now_us < p->o->prune_us)
+    if (p->t->now_us < p->c->started_us + KITH_HOUR || p->t->now_us < p->o->next_prune_us)
         return;
-    p->o->prune_us = p->t->now_us + KITH_HOUR;
+    p->o->next_prune_us = p->t->now_us + KITH_HOUR;
     certificate_store_prune(p->c, p->t, p->all);
 }
 
@@ -549,13 +551,14 @@ static void start_tasks(struct pass *p)
     prune_if_due(p);
 }
 
-kith_time ordering_settle(struct ordering *o, struct key_store *store, struct context *c,
-                          struct turn *t, struct certificates *all)
+kith_time ordering_reconcile(struct ordering *o, struct key_store *store, struct context *c,
+                             struct turn *t, struct certificates *all)
 {
-    struct pass p = {o, store, c, t, all, .now_ms = t->wall_us / KITH_MS, .at_us = KITH_NEVER};
+    struct pass p = {
+        o, store, c, t, all, .now_ms = t->wall_us / KITH_MS, .deadline_us = KITH_NEVER};
 
-    if (!c->leaving && is_due(&p, o->pause_us) &&
-        members_feature(c->catalog.members) >= FEATURE_HTTPS)
+    if (!c->leaving && is_due(&p, o->paused_until_us) &&
+        members_feature_level(c->catalog.members) >= FEATURE_HTTPS)
         start_tasks(&p);
     for (struct order_task *task = o->tasks; task < o->tasks + ORDERING_TASKS; task++) {
         if (task->phase != ORDER_CLAIMING && task->phase != ORDER_RUNNING)
@@ -565,5 +568,5 @@ kith_time ordering_settle(struct ordering *o, struct key_store *store, struct co
             (void)is_due(&p, t->now_us + CLAIMING_RETRY);
     }
     arena_deinit(&p.mem);
-    return p.at_us;
+    return p.deadline_us;
 }

@@ -38,7 +38,7 @@ struct order_task {
         ORDER_RUNNING
     } phase;
     struct ulid id;
-    struct ulid subject; /* certificate_id() */
+    struct ulid cert_id; /* certificate_id() */
     uint64_t version;    /* of the secret that is imported, or the hash of the CA's URL */
     struct lease_row request;
     kith_time request_us, give_up_us;
@@ -46,19 +46,19 @@ struct order_task {
 
 struct ordering { /* valid and idle when zeroed */
     struct order_task tasks[ORDERING_TASKS];
-    kith_time pause_us; /* no task starts before this time */
-    kith_time prune_us;
+    kith_time paused_until_us; /* no task starts before this time */
+    kith_time next_prune_us;
 };
 
 /* Starts the tasks that are due, and requests or renews their leases. Returns the next deadline. */
-kith_time ordering_settle(struct ordering *o, struct key_store *store, struct context *c,
-                          struct turn *t, struct certificates *all);
+kith_time ordering_reconcile(struct ordering *o, struct key_store *store, struct context *c,
+                             struct turn *t, struct certificates *all);
 void ordering_on_result(struct ordering *o, struct context *c, struct turn *t,
                         struct certificates *all, const struct acme_result *result);
 
 /* The lease of an order that has no result yet, or NULL. */
-const struct observed_lease *ordering_unfinished(const struct catalog *c,
-                                                 const struct site_certificate *cert);
+const struct observed_lease *ordering_find_unfinished(const struct catalog *c,
+                                                      const struct site_certificate *cert);
 /* Whether every live host has reported that it has no lego. */
 bool ordering_lacks_lego(const struct context *c, const struct state *state);
 

@@ -18,8 +18,9 @@ static int compare_ids(const void *a, const void *b)
 
 /* Returns true if the mesh thread has this version, or gets it with *pem. Otherwise that thread keeps the previous
  * version. */
-static bool open_once(struct bytes *pem, const struct serving *s, const struct context *c,
-                      const struct turn *t, const struct site_certificate *cert, struct arena *mem)
+static bool decrypt_if_unsent(struct bytes *pem, const struct serving *s, const struct context *c,
+                              const struct turn *t, const struct site_certificate *cert,
+                              struct arena *mem)
 {
     struct bytes value;
 
@@ -56,7 +57,7 @@ void serving_update(struct serving *s, const struct context *c, struct turn *t,
 
         *one = (struct served_certificate){.id = cert->id, .name = cert->name};
         next.hash += hash64(ulid_bytes(&cert->id));
-        if (!open_once(&one->pem, s, c, t, cert, &mem))
+        if (!decrypt_if_unsent(&one->pem, s, c, t, cert, &mem))
             continue;
         next.sent[next.sent_n++] = cert->row.stored;
         next.hash += hash64(ulid_bytes(&cert->row.stored));

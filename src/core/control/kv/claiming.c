@@ -80,7 +80,7 @@ static const struct member *remote_proposer(const struct context *c)
 {
     struct ulid proposer;
 
-    return control_keys_proposer(c, &proposer) && !ulid_equal(&proposer, &c->self)
+    return control_keys_find_proposer(c, &proposer) && !ulid_equal(&proposer, &c->self)
                ? members_get(c->catalog.members, &proposer)
                : NULL;
 }
@@ -129,8 +129,8 @@ static void send_lease(struct key_store *store, struct context *c, struct turn *
     buf_deinit(&out);
 }
 
-void claiming_lease(struct key_store *store, struct context *c, struct turn *t, struct bytes key,
-                    const struct lease_row *row)
+void claiming_request_lease(struct key_store *store, struct context *c, struct turn *t,
+                            struct bytes key, const struct lease_row *row)
 {
     send_lease(store, c, t, &(struct claim_lease){.key = key, .row = *row});
 }
@@ -143,7 +143,7 @@ static void request_lease(struct key_store *store, struct context *c, struct tur
     struct buf key = {0}, name_key = {0};
 
     placement_key_put(&key, &i->service, &i->slot);
-    placement_key_put(&name_key, &l->name, &i->slot);
+    placement_key_put(&name_key, &l->name_id, &i->slot);
     claim.key = buf_bytes(l->request.number ? &key : &name_key);
     if (!l->request.number) {
         claim.row.number = l->name_number;
@@ -156,29 +156,29 @@ static void request_lease(struct key_store *store, struct context *c, struct tur
     buf_deinit(&name_key);
 }
 
-kith_time claiming_settle(struct key_store *store, struct locals *locals, struct context *c,
-                          struct turn *t)
+kith_time claiming_reconcile(struct key_store *store, struct locals *locals, struct context *c,
+                             struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
     struct local *i;
 
-    if (!locals->claims)
+    if (!locals->has_requests)
         return KITH_NEVER;
-    locals->claims = false;
+    locals->has_requests = false;
     TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
     {
         if (i->lease.send_due)
             request_lease(store, c, t, i);
         i->lease.send_due = false;
-        if (!i->claims)
+        if (!i->awaits_grant)
             continue;
-        i->claims = false; /* host_settle() sets it again at each visit */
-        if (t->now_us >= i->claim_us) {
-            i->claim_us = t->now_us + CLAIMING_RETRY;
+        i->awaits_grant = false; /* host_reconcile() sets it again at each visit */
+        if (t->now_us >= i->claim_retry_us) {
+            i->claim_retry_us = t->now_us + CLAIMING_RETRY;
             request_run(store, c, t, i);
         }
-        i->at_us = kith_time_min(i->at_us, i->claim_us);
-        at_us = kith_time_min(at_us, i->claim_us);
+        i->deadline_us = kith_time_min(i->deadline_us, i->claim_retry_us);
+        at_us = kith_time_min(at_us, i->claim_retry_us);
     }
     return at_us;
 }

@@ -17,11 +17,11 @@ struct key_store;
 struct locals;
 
 /* Sends the run claims and lease requests that are due. Returns when to call again. */
-kith_time claiming_settle(struct key_store *store, struct locals *locals, struct context *c,
-                          struct turn *t);
+kith_time claiming_reconcile(struct key_store *store, struct locals *locals, struct context *c,
+                             struct turn *t);
 /* Proposes a row of table lease, for any kind of lease. */
-void claiming_lease(struct key_store *store, struct context *c, struct turn *t, struct bytes key,
-                    const struct lease_row *row);
+void claiming_request_lease(struct key_store *store, struct context *c, struct turn *t,
+                            struct bytes key, const struct lease_row *row);
 /* Handles claim_run from another host. */
 void claiming_receive(struct key_store *store, struct context *c, struct turn *t,
                       const struct incoming *in);

@@ -23,7 +23,7 @@ static const struct ulid proposer_id = {.b = "keys and locks  "};
 struct key_lock {
     struct bytes key; /* owned */
     struct ulid session, node;
-    kith_time unknown_us; /* since when the session's row is missing; otherwise KITH_NEVER */
+    kith_time missing_since_us; /* since when the session's row is missing; otherwise KITH_NEVER */
     TREE_ENTRY(key_lock) by_key;
 };
 
@@ -54,30 +54,30 @@ void control_keys_deinit(struct control_keys *k)
 static void index_lock(struct control_keys *k, const struct row *row)
 {
     struct key_lock wanted = {.key = row->key};
-    struct key_lock *held = TREE_FIND(key_locks, &k->locks, &wanted);
+    struct key_lock *lock = TREE_FIND(key_locks, &k->locks, &wanted);
     struct lock_row value = {0};
     struct wire_error err;
     struct arena mem = {0};
     bool bad = (row->flags & ROW_TOMBSTONE) || lock_row_decode(&value, row->value, &mem, &err);
 
     if (bad || ulid_is_zero(&value.session)) {
-        if (held)
-            remove_lock(k, held);
+        if (lock)
+            remove_lock(k, lock);
     } else {
-        if (!held) {
-            held = mem_alloc(sizeof(*held));
-            held->key = bytes_of(mem_copy(row->key.data, row->key.len), row->key.len);
-            TREE_INSERT(key_locks, &k->locks, held);
+        if (!lock) {
+            lock = mem_alloc(sizeof(*lock));
+            lock->key = bytes_of(mem_copy(row->key.data, row->key.len), row->key.len);
+            TREE_INSERT(key_locks, &k->locks, lock);
         }
-        held->session = value.session;
-        held->node = value.node;
-        held->unknown_us = KITH_NEVER;
+        lock->session = value.session;
+        lock->node = value.node;
+        lock->missing_since_us = KITH_NEVER;
     }
     arena_deinit(&mem);
 }
 
-void control_keys_row(struct key_store *store, struct context *c, struct turn *t,
-                      const struct row *row)
+void control_keys_on_row(struct key_store *store, struct context *c, struct turn *t,
+                         const struct row *row)
 {
     struct control_keys *k = &store->keys;
     size_t bytes = row->value.len + row->key.len;
@@ -88,8 +88,8 @@ void control_keys_row(struct key_store *store, struct context *c, struct turn *t
         k->free_keys -= k->free_keys > 0;
         k->free_bytes -= bytes < k->free_bytes ? bytes : k->free_bytes;
     }
-    acceptor_row(store, t);
-    keyfeed_touch(&store->keyfeed, TABLE_ID_KEY, row->key);
+    acceptor_on_row(store, t);
+    keyfeed_mark_changed(&store->keyfeed, TABLE_ID_KEY, row->key);
     k->dirty = c->dirty = true;
 }
 
@@ -100,16 +100,16 @@ void control_keys_start(struct key_store *store, struct turn *t)
     while (state_walk(t->state, TABLE_ID_LOCK, &row))
         index_lock(&store->keys, &row);
     store->keys.dirty = true;
-    if (store->keyfeed.on)
+    if (store->keyfeed.enabled)
         keyfeed_begin(store, t);
 }
 
-void control_keys_member(struct key_store *store, struct turn *t, const struct ulid *node)
+void control_keys_on_member(struct key_store *store, struct turn *t, const struct ulid *node)
 {
     const struct row *row = state_first(t->state, TABLE_ID_SESSION, ulid_bytes(node));
 
     for (; row; row = state_next(t->state, row, ulid_bytes(node)))
-        keyfeed_touch(&store->keyfeed, TABLE_ID_SESSION, row->key);
+        keyfeed_mark_changed(&store->keyfeed, TABLE_ID_SESSION, row->key);
     store->keys.dirty = store->sessions.dirty = true;
     store->voting.up_to_date = false;
 }
@@ -127,33 +127,34 @@ static bool has_session_ended(struct key_store *store, struct context *c, struct
 
     /* The voters need a row that ends the session. It follows soon after the death of the session's host
      * (orphans.h). */
-    if (sessions_valid(store, c, t, &l->session, &node, &value) ||
-        (winner && !winner->ended && renewals_are_confirmed(c))) {
-        l->unknown_us = KITH_NEVER;
+    if (sessions_read_live(store, c, t, &l->session, &node, &value) ||
+        (winner && !winner->ended && renewals_need_quorum(c))) {
+        l->missing_since_us = KITH_NEVER;
         return false;
     }
     instance_key_put(&key, &l->node, &l->session);
-    bool known = state_held(t->state, TABLE_ID_SESSION, buf_bytes(&key)) != NULL;
+    bool known = state_get_any(t->state, TABLE_ID_SESSION, buf_bytes(&key)) != NULL;
 
     buf_deinit(&key);
     if (known)
         return true;
-    if (l->unknown_us == KITH_NEVER)
-        l->unknown_us = t->now_us;
-    return t->now_us >= l->unknown_us + SESSION_UNKNOWN_GRACE;
+    if (l->missing_since_us == KITH_NEVER)
+        l->missing_since_us = t->now_us;
+    return t->now_us >= l->missing_since_us + SESSION_UNKNOWN_GRACE;
 }
 
 bool control_keys_is_proposer(const struct context *c)
 {
     struct ulid node;
 
-    return c->catalog.voters.stamp ? control_keys_proposer(c, &node) && ulid_equal(&node, &c->self)
-                                   : place_coordinates(&c->catalog, &proposer_id);
+    return c->catalog.voters.stamp
+               ? control_keys_find_proposer(c, &node) && ulid_equal(&node, &c->self)
+               : coordinator_is_self(&c->catalog, &proposer_id);
 }
 
-bool control_keys_proposer(const struct context *c, struct ulid *ret)
+bool control_keys_find_proposer(const struct context *c, struct ulid *ret)
 {
-    return place_voter(&c->catalog, &proposer_id, ret);
+    return coordinator_find_voter(&c->catalog, &proposer_id, ret);
 }
 
 /* The request carries the rows that prove to the voters that the session has ended (renewals.h). */
@@ -163,12 +164,12 @@ static void propose_release(struct key_store *store, struct context *c, struct t
     struct key_op op = {.kind = KEY_OP_KIND_END_LOCK, .key = l->key, .session = l->session};
     struct bytes records[2];
     struct change_keys request = {
-        .ops = &op, .ops_n = 1, .strict = renewals_are_confirmed(c), .records = records};
+        .ops = &op, .ops_n = 1, .strict = renewals_need_quorum(c), .records = records};
     struct buf payload = {0}, key = {0};
 
     instance_key_put(&key, &l->node, &l->session);
     owners_sign(t->state);
-    const struct row *rows[] = {state_held(t->state, TABLE_ID_SESSION, buf_bytes(&key)),
+    const struct row *rows[] = {state_get_any(t->state, TABLE_ID_SESSION, buf_bytes(&key)),
                                 sessions_find(store, c, t, &l->session)};
 
     for (size_t i = 0; i < 2; i++) {
@@ -181,7 +182,7 @@ static void propose_release(struct key_store *store, struct context *c, struct t
     buf_deinit(&key);
 }
 
-kith_time control_keys_settle(struct key_store *store, struct context *c, struct turn *t)
+kith_time control_keys_reconcile(struct key_store *store, struct context *c, struct turn *t)
 {
     struct control_keys *k = &store->keys;
     struct key_lock *l;
@@ -203,7 +204,7 @@ kith_time control_keys_settle(struct key_store *store, struct context *c, struct
             propose_release(store, c, t, l);
             again = true;
         }
-        again = again || l->unknown_us != KITH_NEVER;
+        again = again || l->missing_since_us != KITH_NEVER;
     }
     if (again)
         k->check_us = t->now_us + KEYS_RELEASE_RETRY;
@@ -255,12 +256,12 @@ static bool has_capacity(struct key_store *store, struct turn *t, const struct c
 
 static int write_key(struct turn *t, const struct key_op *op, struct arena *mem)
 {
-    struct key_view held = key_view_read(t, op->key, mem);
+    struct key_view current = key_view_read(t, op->key, mem);
     struct key_row row = {.value = op->value, .flags = op->flags};
     struct buf value = {0};
 
-    if (held.exists)
-        row.created = held.row.created ? held.row.created : held.stamp;
+    if (current.exists)
+        row.created = current.row.created ? current.row.created : current.stamp;
     key_row_encode(&value, &row);
     int r = state_put(t->state, TABLE_ID_KEY, op->key, buf_bytes(&value), /* major= */ 0,
                       /* expires_ms= */ 0);
@@ -323,7 +324,7 @@ static void write_locally(struct key_store *store, struct turn *t, const struct 
         changed.results_n = 1;
     }
     keys_changed_encode(&out, &changed);
-    turn_reply(t, in, WIRE_KEYS_CHANGED, buf_bytes(&out), state_unstored(t->state));
+    turn_reply(t, in, WIRE_KEYS_CHANGED, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
 }
 
@@ -357,7 +358,7 @@ static const char *validate_request(const struct context *c, const struct change
 {
     size_t bytes = 0, value_max = KEY_OP_VALUE_MAX;
 
-    if (members_feature(c->catalog.members) < FEATURE_VALUES)
+    if (members_feature_level(c->catalog.members) < FEATURE_VALUES)
         value_max = KEYS_VALUE_MAX_LEGACY;
 
     for (uint32_t i = 0; i < request->ops_n; i++) {
@@ -390,8 +391,8 @@ static const char *check_realm_active(const struct turn *t, const struct change_
         const struct key_op *op = &request->ops[i];
         bool reads = op->kind >= KEY_OP_KIND_GET && op->kind <= KEY_OP_KIND_CHECK_NOT_EXISTS;
 
-        if (!reads && realm_rows_standby_key(t->state, op->key, op->kind == KEY_OP_KIND_DELETE_TREE,
-                                             &realm, mem))
+        if (!reads && realm_is_standby_key(t->state, op->key, op->kind == KEY_OP_KIND_DELETE_TREE,
+                                           &realm, mem))
             return arena_printf(mem,
                                 "these keys belong to the realm " BYTES_FMT
                                 ", which is now active in the cluster " BYTES_FMT,
@@ -428,13 +429,13 @@ static void convert_indexes(struct turn *t, struct change_keys *request, struct 
 
     memcpy(ops, request->ops, request->ops_n * sizeof(*ops));
     for (uint32_t i = 0; i < request->ops_n; i++) {
-        struct key_view held;
+        struct key_view current;
 
         if (!ops[i].index)
             continue;
-        held = key_view_read(t, ops[i].key, mem);
-        if (key_view_has_index(&held, ops[i].index))
-            ops[i].index = key_view_info(&held, /* value= */ false).index;
+        current = key_view_read(t, ops[i].key, mem);
+        if (key_view_has_index(&current, ops[i].index))
+            ops[i].index = key_view_info(&current, /* value= */ false).index;
     }
     request->ops = ops;
 }
@@ -451,9 +452,9 @@ static void send_to_proposer(struct key_store *store, struct context *c, struct 
     change_keys_encode(&payload, request);
     /* While a new cluster waits for its seed hosts, its founder handles the request itself: only the founder can
      * list the missing seeds. */
-    bool founding = voters_stage(&c->catalog) == FIRST_START_WAITS && t->first_start->founder;
+    bool founding = voters_start_stage(&c->catalog) == FIRST_START_WAITS && t->first_start->founder;
 
-    if (founding || !control_keys_proposer(c, &node) || ulid_equal(&node, &c->self))
+    if (founding || !control_keys_find_proposer(c, &node) || ulid_equal(&node, &c->self))
         proposer_submit(store, c, t, in, /* forwarded= */ false, buf_bytes(&payload));
     else
         forwarding_send(store, c, t, in, &node, WIRE_CHANGE_KEYS, buf_bytes(&payload));
@@ -463,7 +464,7 @@ static void send_to_proposer(struct key_store *store, struct context *c, struct 
 static void fail_request(struct turn *t, const struct incoming *in, bool forwarded,
                          enum fail_code code, const char *text)
 {
-    proposer_fail_one(t, in->route, in->envelope->correlation, forwarded, code, text);
+    proposer_reply_error(t, in->route, in->envelope->correlation, forwarded, code, text);
 }
 
 void control_keys_change(struct key_store *store, struct context *c, struct turn *t,

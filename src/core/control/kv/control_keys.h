@@ -38,17 +38,17 @@ struct control_keys {       /* valid and empty when zeroed */
 void control_keys_deinit(struct control_keys *k);
 void control_keys_start(struct key_store *store, struct turn *t);
 /* A row of table key or lock has changed. */
-void control_keys_row(struct key_store *store, struct context *c, struct turn *t,
-                      const struct row *row);
+void control_keys_on_row(struct key_store *store, struct context *c, struct turn *t,
+                         const struct row *row);
 /* Call when a member has come up or gone down, which affects its sessions. */
-void control_keys_member(struct key_store *store, struct turn *t, const struct ulid *node);
+void control_keys_on_member(struct key_store *store, struct turn *t, const struct ulid *node);
 /* On the proposer's host, proposes releasing the locks of ended sessions. Returns the next deadline. */
-kith_time control_keys_settle(struct key_store *store, struct context *c, struct turn *t);
+kith_time control_keys_reconcile(struct key_store *store, struct context *c, struct turn *t);
 
 /* Whether this host is the proposer, in its own view. */
 bool control_keys_is_proposer(const struct context *c);
 /* Finds the proposer's host. Returns false if no voter is alive. */
-bool control_keys_proposer(const struct context *c, struct ulid *ret);
+bool control_keys_find_proposer(const struct context *c, struct ulid *ret);
 
 /* Handles change_keys, from a client or forwarded by another host. */
 void control_keys_change(struct key_store *store, struct context *c, struct turn *t,

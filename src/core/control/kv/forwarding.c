@@ -7,7 +7,7 @@
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
 
-uint64_t forwarding_first(const struct turn *t)
+uint64_t forwarding_initial_id(const struct turn *t)
 {
     uint64_t first = 0;
 
@@ -16,16 +16,16 @@ uint64_t forwarding_first(const struct turn *t)
     return first >> 4;
 }
 
-void forwardings_deinit(struct forwardings *h)
+void forwardings_deinit(struct forwardings *fwd)
 {
-    mem_free(h->items);
+    mem_free(fwd->items);
 }
 
 void forwarding_send(struct key_store *store, struct context *c, struct turn *t,
                      const struct incoming *in, const struct ulid *node, enum wire_kind kind,
                      struct bytes payload)
 {
-    struct forwardings *h = &store->forwardings;
+    struct forwardings *fwd = &store->forwardings;
     const struct member *m = members_get(c->catalog.members, node);
     struct bytes uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};
     struct forward request = {
@@ -36,26 +36,27 @@ void forwarding_send(struct key_store *store, struct context *c, struct turn *t,
     };
     struct buf out = {0};
 
-    if (!uri.len || h->count == FORWARDINGS_MAX) {
+    if (!uri.len || fwd->count == FORWARDINGS_MAX) {
         turn_fail(t, in, uri.len ? FAIL_CODE_BUSY : FAIL_CODE_NOT_READY,
                   uri.len ? "too many requests are waiting for other hosts: try again"
                           : "the host that coordinates this is unreachable");
         return;
     }
-    if (!h->items) {
-        h->items = mem_alloc(FORWARDINGS_MAX * sizeof(*h->items));
-        h->last = forwarding_first(t);
+    if (!fwd->items) {
+        fwd->items = mem_alloc(FORWARDINGS_MAX * sizeof(*fwd->items));
+        fwd->last_id = forwarding_initial_id(t);
     }
-    h->items[h->count++] = (struct forwarding){.number = FORWARDING_FIRST + ++h->last,
-                                               .node = *node,
-                                               .kind = kind,
-                                               .route = in->route,
-                                               .correlation = in->envelope->correlation,
-                                               .until_us = t->now_us + FORWARDING_TIMEOUT};
+    fwd->items[fwd->count++] = (struct forwarding){.id = FORWARDING_ID_BASE + ++fwd->last_id,
+                                                   .node = *node,
+                                                   .kind = kind,
+                                                   .route = in->route,
+                                                   .correlation = in->envelope->correlation,
+                                                   .deadline_us = t->now_us + FORWARDING_TIMEOUT};
     forward_encode(&out, &request);
-    uint64_t before = effects_wait(t->out, state_unstored(t->state));
+    uint64_t before = effects_wait(t->out, state_unstored_token(t->state));
 
-    post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), FORWARDING_FIRST + h->last);
+    post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out),
+              FORWARDING_ID_BASE + fwd->last_id);
     effects_wait(t->out, before);
     buf_deinit(&out);
     c->dirty = true;
@@ -64,18 +65,18 @@ void forwarding_send(struct key_store *store, struct context *c, struct turn *t,
 /* ---- responses ---- */
 
 /* No need to wait for the local disk: the hosts that decided the result have stored it. */
-static void reply_to_client(struct turn *t, const struct forwarding *h, enum wire_kind kind,
+static void reply_to_client(struct turn *t, const struct forwarding *fwd, enum wire_kind kind,
                             struct bytes payload)
 {
-    struct envelope envelope = {.correlation = h->correlation};
-    struct incoming in = {.envelope = &envelope, .route = h->route};
+    struct envelope envelope = {.correlation = fwd->correlation};
+    struct incoming in = {.envelope = &envelope, .route = fwd->route};
 
     turn_reply(t, &in, kind, payload, 0);
 }
 
 /* Merges the records and strips them from the response. Adds the number of the keyfeed update that makes the change
  * visible over HTTP. */
-static void reply_changed(struct key_store *store, struct turn *t, const struct forwarding *h,
+static void reply_changed(struct key_store *store, struct turn *t, const struct forwarding *fwd,
                           struct bytes payload)
 {
     struct keys_changed changed;
@@ -89,71 +90,71 @@ static void reply_changed(struct key_store *store, struct turn *t, const struct 
         changed.told = keyfeed_promise_next(store);
         changed.records_n = 0;
         keys_changed_encode(&out, &changed);
-        reply_to_client(t, h, WIRE_KEYS_CHANGED, buf_bytes(&out));
+        reply_to_client(t, fwd, WIRE_KEYS_CHANGED, buf_bytes(&out));
     }
     buf_deinit(&out);
     arena_deinit(&mem);
 }
 
-static void reply_as_is(struct turn *t, const struct forwarding *h, uint32_t kind,
+static void reply_as_is(struct turn *t, const struct forwarding *fwd, uint32_t kind,
                         struct bytes payload)
 {
     if (kind == WIRE_FAILED || kind == WIRE_SESSION_TOLD || kind == WIRE_BRIDGE_PROBED)
-        reply_to_client(t, h, (enum wire_kind)kind, payload);
+        reply_to_client(t, fwd, (enum wire_kind)kind, payload);
 }
 
-static uint32_t find_forwarding(const struct forwardings *h, uint64_t number)
+static uint32_t find_forwarding(const struct forwardings *fwd, uint64_t id)
 {
     uint32_t k = 0;
 
-    while (k < h->count && h->items[k].number != number)
+    while (k < fwd->count && fwd->items[k].id != id)
         k++;
     return k;
 }
 
 bool forwarding_receive(struct key_store *store, struct turn *t, const struct incoming *in)
 {
-    struct forwardings *h = &store->forwardings;
-    uint32_t k = find_forwarding(h, in->envelope->correlation);
+    struct forwardings *fwd = &store->forwardings;
+    uint32_t k = find_forwarding(fwd, in->envelope->correlation);
     struct forwarded response;
     struct arena mem = {0};
     struct wire_error err;
 
-    if (in->envelope->correlation < FORWARDING_FIRST)
+    if (in->envelope->correlation < FORWARDING_ID_BASE)
         return false;
-    if (k < h->count && in->who.kind == PRINCIPAL_KIND_NODE &&
-        ulid_equal(&in->who.id, &h->items[k].node) &&
+    if (k < fwd->count && in->who.kind == PRINCIPAL_KIND_NODE &&
+        ulid_equal(&in->who.id, &fwd->items[k].node) &&
         forwarded_decode(&response, in->payload, &mem, &err) == 0) {
-        struct forwarding one = h->items[k];
+        struct forwarding pending = fwd->items[k];
 
-        h->items[k] = h->items[--h->count];
+        fwd->items[k] = fwd->items[--fwd->count];
         if (response.kind == WIRE_KEYS_CHANGED)
-            reply_changed(store, t, &one, response.payload);
+            reply_changed(store, t, &pending, response.payload);
         else
-            reply_as_is(t, &one, response.kind, response.payload);
+            reply_as_is(t, &pending, response.kind, response.payload);
     }
     arena_deinit(&mem);
     return true;
 }
 
-void forwarding_member(struct key_store *store, struct context *c, const struct turn *t,
-                       const struct ulid *node)
+void forwarding_on_member(struct key_store *store, struct context *c, const struct turn *t,
+                          const struct ulid *node)
 {
-    struct forwardings *h = &store->forwardings;
+    struct forwardings *fwd = &store->forwardings;
 
-    for (uint32_t k = 0; k < h->count && !node_is_alive(&c->catalog, node); k++) {
-        if (ulid_equal(&h->items[k].node, node))
-            h->items[k].until_us =
-                kith_time_min(h->items[k].until_us, t->now_us + FORWARDING_LINGER);
+    for (uint32_t k = 0; k < fwd->count && !node_is_alive(&c->catalog, node); k++) {
+        if (ulid_equal(&fwd->items[k].node, node))
+            fwd->items[k].deadline_us =
+                kith_time_min(fwd->items[k].deadline_us, t->now_us + FORWARDING_LINGER);
     }
 }
 
-static void fail_timed_out(struct turn *t, const struct forwarding *h)
+static void fail_timed_out(struct turn *t, const struct forwarding *fwd)
 {
-    struct envelope envelope = {.correlation = h->correlation};
-    struct incoming in = {.envelope = &envelope, .route = h->route};
+    struct envelope envelope = {.correlation = fwd->correlation};
+    struct incoming in = {.envelope = &envelope, .route = fwd->route};
 
-    if (h->kind == WIRE_RENEW_SESSION)
+    if (fwd->kind == WIRE_RENEW_SESSION)
         turn_fail(t, &in, FAIL_CODE_NOT_READY,
                   "the session's host did not respond in time: try again");
     else
@@ -162,18 +163,18 @@ static void fail_timed_out(struct turn *t, const struct forwarding *h)
             "the coordinating host did not respond in time: the change may have been applied; check before you repeat it");
 }
 
-kith_time forwarding_settle(struct key_store *store, struct turn *t)
+kith_time forwarding_expire(struct key_store *store, struct turn *t)
 {
-    struct forwardings *h = &store->forwardings;
+    struct forwardings *fwd = &store->forwardings;
     kith_time at_us = KITH_NEVER;
 
-    for (uint32_t k = h->count; k-- > 0;) {
-        if (t->now_us < h->items[k].until_us) {
-            at_us = kith_time_min(at_us, h->items[k].until_us);
+    for (uint32_t k = fwd->count; k-- > 0;) {
+        if (t->now_us < fwd->items[k].deadline_us) {
+            at_us = kith_time_min(at_us, fwd->items[k].deadline_us);
             continue;
         }
-        fail_timed_out(t, &h->items[k]);
-        h->items[k] = h->items[--h->count];
+        fail_timed_out(t, &fwd->items[k]);
+        fwd->items[k] = fwd->items[--fwd->count];
     }
     return at_us;
 }

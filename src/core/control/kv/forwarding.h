@@ -14,30 +14,30 @@
 #define FORWARDING_LINGER                                                                          \
     (500 * KITH_MS) /* a host that shuts down still answers pending requests */
 /* The correlation numbers that logs.h uses are lower. */
-#define FORWARDING_FIRST (UINT64_C(1) << 62)
+#define FORWARDING_ID_BASE (UINT64_C(1) << 62)
 
 /* Returns a random starting point for this daemon run's correlation numbers, so that responses to the previous run
  * match no request. */
-uint64_t forwarding_first(const struct turn *t);
+uint64_t forwarding_initial_id(const struct turn *t);
 
 struct context;
 struct key_store;
 
 struct forwarding {
-    uint64_t number;
+    uint64_t id;
     struct ulid node;
     enum wire_kind kind;
     uint64_t route, correlation; /* of the client's request */
-    kith_time until_us;
+    kith_time deadline_us;
 };
 
 struct forwardings {          /* valid and empty when zeroed */
     struct forwarding *items; /* owned */
     uint32_t count;
-    uint64_t last;
+    uint64_t last_id;
 };
 
-void forwardings_deinit(struct forwardings *h);
+void forwardings_deinit(struct forwardings *fwd);
 
 /* Forwards a message of type `kind` to a live member. It is sent once this host's pending writes are on disk, since
  * it may contain their rows. */
@@ -47,9 +47,9 @@ void forwarding_send(struct key_store *store, struct context *c, struct turn *t,
 /* Handles message `forwarded`. Returns false if its correlation number belongs to another module. */
 bool forwarding_receive(struct key_store *store, struct turn *t, const struct incoming *in);
 /* Call when a member has come up or gone down. */
-void forwarding_member(struct key_store *store, struct context *c, const struct turn *t,
-                       const struct ulid *node);
+void forwarding_on_member(struct key_store *store, struct context *c, const struct turn *t,
+                          const struct ulid *node);
 /* Fails the requests that have timed out. Returns the next deadline. */
-kith_time forwarding_settle(struct key_store *store, struct turn *t);
+kith_time forwarding_expire(struct key_store *store, struct turn *t);
 
 #endif

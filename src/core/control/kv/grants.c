@@ -53,12 +53,12 @@ static const char *grant_invitation(struct grants *g, struct turn *t, const stru
 
     if (bridge_row_decode(&want, op->value, mem, &err))
         return "that is not a valid bridge";
-    if (g->joined || !row || bridge_row_decode(&current, row->value, mem, &err) ||
+    if (g->bridge_changed || !row || bridge_row_decode(&current, row->value, mem, &err) ||
         current.ended_ms || !ulid_is_zero(&current.cluster) ||
         key32_compare(&current.invite, &want.invite) != 0)
         return NULL;
     g->bridge = want;
-    g->joined = true;
+    g->bridge_changed = true;
     return NULL;
 }
 
@@ -93,13 +93,14 @@ const char *grants_apply(struct grants *g, struct turn *t, const struct key_op *
     }
 }
 
-uint32_t grants_changed(const struct grants *g)
+uint32_t grants_count_changes(const struct grants *g)
 {
-    return g ? (uint32_t)g->claims_changed + g->lease_changed + g->joined + (g->decision.len > 0)
+    return g ? (uint32_t)g->claims_changed + g->lease_changed + g->bridge_changed +
+                   (g->decision.len > 0)
              : 0;
 }
 
-uint32_t grants_rows(const struct grants *g, struct grant_row ret[GRANTS_ROWS])
+uint32_t grants_encode_rows(const struct grants *g, struct grant_row ret[GRANTS_ROWS])
 {
     uint32_t n = 0;
 
@@ -116,7 +117,7 @@ uint32_t grants_rows(const struct grants *g, struct grant_row ret[GRANTS_ROWS])
         ret[n].table = TABLE_ID_DECISION;
         buf_append(&ret[n++].value, g->decision.data, g->decision.len);
     }
-    if (g->joined) {
+    if (g->bridge_changed) {
         ret[n].table = TABLE_ID_BRIDGE;
         bridge_row_encode(&ret[n++].value, &g->bridge);
     }

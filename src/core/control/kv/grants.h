@@ -16,7 +16,7 @@ struct grants {                       /* for one key; valid and empty when zeroe
     struct job_row claims;
     bool lease_changed; /* KEY_OP_KIND_LEASE: the key is a placement's */
     struct lease_row lease;
-    bool joined; /* KEY_OP_KIND_JOIN: the key is the bridge's name */
+    bool bridge_changed; /* KEY_OP_KIND_JOIN: the key is the bridge's name */
     struct bridge_row bridge;
     struct bytes decision; /* KEY_OP_KIND_DECIDE: the new row; empty: unchanged */
 };
@@ -32,7 +32,7 @@ struct grant_row { /* a row to write under the requested key */
  * malformed request or an outdated lease, otherwise NULL. */
 const char *grants_apply(struct grants *g, struct turn *t, const struct key_op *op,
                          struct arena *mem);
-uint32_t grants_changed(const struct grants *g); /* number of rows to write; 0 for NULL */
-uint32_t grants_rows(const struct grants *g, struct grant_row ret[GRANTS_ROWS]);
+uint32_t grants_count_changes(const struct grants *g); /* number of rows to write; 0 for NULL */
+uint32_t grants_encode_rows(const struct grants *g, struct grant_row ret[GRANTS_ROWS]);
 
 #endif

@@ -25,7 +25,7 @@ bool joining_propose(struct key_store *store, struct context *c, struct turn *t,
     struct buf out = {0};
     struct ulid proposer;
 
-    if (!quorum_has_majority(quorum_of(&c->catalog)) || !control_keys_proposer(c, &proposer))
+    if (!quorum_has_majority(quorum_of(&c->catalog)) || !control_keys_find_proposer(c, &proposer))
         return false;
     if (ulid_equal(&proposer, &c->self)) {
         propose_join(store, c, t, &claim);

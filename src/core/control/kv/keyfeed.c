@@ -28,7 +28,7 @@ TREE_FUNCTIONS(keyfeed_names, keyfeed_name, by_key, compare_names)
 
 static void remove_name(struct keyfeed *f, struct keyfeed_name *n)
 {
-    TREE_REMOVE(keyfeed_names, &f->names, n);
+    TREE_REMOVE(keyfeed_names, &f->pending, n);
     mem_free((void *)(uintptr_t)n->key.data);
     mem_free(n);
 }
@@ -37,21 +37,21 @@ void keyfeed_deinit(struct keyfeed *f)
 {
     struct keyfeed_name *n, *next;
 
-    TREE_FOREACH_SAFE(n, keyfeed_names, &f->names, next)
+    TREE_FOREACH_SAFE(n, keyfeed_names, &f->pending, next)
     remove_name(f, n);
 }
 
-void keyfeed_touch(struct keyfeed *f, enum table_id table, struct bytes key)
+void keyfeed_mark_changed(struct keyfeed *f, enum table_id table, struct bytes key)
 {
     struct keyfeed_name wanted = {.table = table, .key = key};
 
-    if (!f->on || TREE_FIND(keyfeed_names, &f->names, &wanted))
+    if (!f->enabled || TREE_FIND(keyfeed_names, &f->pending, &wanted))
         return;
     struct keyfeed_name *n = mem_alloc(sizeof(*n));
 
     n->table = table;
     n->key = bytes_of(mem_copy(key.data, key.len), key.len);
-    TREE_INSERT(keyfeed_names, &f->names, n);
+    TREE_INSERT(keyfeed_names, &f->pending, n);
 }
 
 void keyfeed_begin(struct key_store *store, struct turn *t)
@@ -67,7 +67,7 @@ void keyfeed_begin(struct key_store *store, struct turn *t)
         struct row row = {0};
 
         while (state_walk(t->state, tables[i], &row))
-            keyfeed_touch(f, tables[i], row.key);
+            keyfeed_mark_changed(f, tables[i], row.key);
     }
 }
 
@@ -117,13 +117,13 @@ void keyfeed_flush(struct key_store *store, struct context *c, struct turn *t)
     struct told_access *access = NULL;
     /* `anew` marks the first update of a snapshot, and `whole` the update that completes it. */
     struct effect e = {.kind = EFFECT_KEYS,
-                       .keys = {.number = ++f->number,
+                       .keys = {.number = ++f->sequence,
                                 .anew = f->reset,
                                 .keys = keys,
                                 .sessions = sessions,
                                 .cluster = t->post->cluster}};
 
-    TREE_FOREACH (n, keyfeed_names, &f->names) {
+    TREE_FOREACH (n, keyfeed_names, &f->pending) {
         if (count++ == KEYFEED_BATCH)
             break;
         if (n->table == TABLE_ID_KEY) {
@@ -139,7 +139,7 @@ void keyfeed_flush(struct key_store *store, struct context *c, struct turn *t)
     e.keys.whole = !f->snapshot_sent && count <= KEYFEED_BATCH;
     effects_add(t->out, &e);
     for (uint32_t i = 0; i < e.keys.keys_n + e.keys.sessions_n + e.keys.access_n; i++)
-        remove_name(f, TREE_FIRST(keyfeed_names, &f->names));
+        remove_name(f, TREE_FIRST(keyfeed_names, &f->pending));
     f->reset = f->promised = false;
     f->snapshot_sent = f->snapshot_sent || e.keys.whole;
     arena_deinit(&mem);
@@ -147,11 +147,11 @@ void keyfeed_flush(struct key_store *store, struct context *c, struct turn *t)
 
 bool keyfeed_is_due(const struct keyfeed *f)
 {
-    return f->on && (!f->snapshot_sent || f->promised || !TREE_EMPTY(&f->names));
+    return f->enabled && (!f->snapshot_sent || f->promised || !TREE_EMPTY(&f->pending));
 }
 
 uint64_t keyfeed_promise_next(struct key_store *store)
 {
-    store->keyfeed.promised = store->keyfeed.on;
-    return store->keyfeed.on ? store->keyfeed.number + 1 : 0;
+    store->keyfeed.promised = store->keyfeed.enabled;
+    return store->keyfeed.enabled ? store->keyfeed.sequence + 1 : 0;
 }

@@ -17,10 +17,10 @@ struct keyfeed_name;
 TREE_HEAD(keyfeed_names, keyfeed_name);
 
 struct keyfeed { /* valid and off when zeroed */
-    bool on, reset, snapshot_sent;
-    bool promised;   /* a client was given the next number, so that update must be sent */
-    uint64_t number; /* of the last update sent */
-    struct keyfeed_names names;
+    bool enabled, reset, snapshot_sent;
+    bool promised;     /* a client was given the next number, so that update must be sent */
+    uint64_t sequence; /* of the last update sent */
+    struct keyfeed_names pending;
 };
 
 void keyfeed_deinit(struct keyfeed *f);
@@ -28,7 +28,7 @@ void keyfeed_deinit(struct keyfeed *f);
 void keyfeed_begin(struct key_store *store, struct turn *t);
 /* Queues an update for a changed key or lock (TABLE_ID_KEY), session (TABLE_ID_SESSION, by its row's key), role or
  * token. */
-void keyfeed_touch(struct keyfeed *f, enum table_id table, struct bytes key);
+void keyfeed_mark_changed(struct keyfeed *f, enum table_id table, struct bytes key);
 void keyfeed_flush(struct key_store *store, struct context *c, struct turn *t);
 bool keyfeed_is_due(const struct keyfeed *f);
 

@@ -30,7 +30,7 @@ struct key_view { /* a key as it is after the operations so far */
 
 struct key_result { /* a key that an operation returns */
     uint32_t view;
-    bool value; /* include the key's value */
+    bool with_value; /* include the key's value */
 };
 
 struct keyops {
@@ -47,7 +47,7 @@ struct keyops {
 struct keyops_outcome { /* in mem */
     struct key_result *results;
     uint32_t results_n, results_cap;
-    size_t values; /* bytes of the returned values */
+    size_t value_bytes; /* bytes of the returned values */
     struct key_error errors[CHANGE_KEYS_OPS_MAX_ITEMS];
     uint32_t errors_n; /* 0: all operations succeeded */
 };
@@ -56,7 +56,7 @@ struct keyops_outcome { /* in mem */
 void keyops_apply(struct keyops *o, const struct key_op *ops, uint32_t n,
                   struct keyops_outcome *ret);
 /* Whether any of `ops` touches a key that an earlier transaction in `o` has changed. */
-bool keyops_touches(const struct keyops *o, const struct key_op *ops, uint32_t n);
+bool keyops_has_conflict(const struct keyops *o, const struct key_op *ops, uint32_t n);
 
 /* Returns the rows to write as drafts (encoded but not applied; see state.h), allocated in o->mem, and updates the
  * views' timestamps. Returns 0, or an error of state_draft(). */

@@ -4,7 +4,7 @@
 #include "core/control/kv/claiming.h"
 
 /* The table also has the votes between clusters, which follow other rules (federation/standby/ballot.h). */
-static bool is_of_service(const struct catalog *c, const struct observed_lease *lease)
+static bool is_service_lease(const struct catalog *c, const struct observed_lease *lease)
 {
     return leases_is_name_id(&lease->service) || catalog_get(c, &lease->service);
 }
@@ -18,11 +18,11 @@ static void mark_ended(struct key_store *store, struct context *c, struct turn *
     ended.number++;
     ended.ended = true;
     placement_key_put(&key, &lease->service, &lease->slot);
-    claiming_lease(store, c, t, buf_bytes(&key), &ended);
+    claiming_request_lease(store, c, t, buf_bytes(&key), &ended);
     buf_deinit(&key);
 }
 
-kith_time lease_expiry_settle(struct key_store *store, struct context *c, struct turn *t)
+kith_time lease_expiry_reconcile(struct key_store *store, struct context *c, struct turn *t)
 {
     struct leases *leases = &c->catalog.leases;
     struct observed_lease *lease;
@@ -34,15 +34,15 @@ kith_time lease_expiry_settle(struct key_store *store, struct context *c, struct
         return leases->expiry_us;
     leases->expiry_us = 0;
     TREE_FOREACH (lease, lease_tree, &leases->tree) {
-        kith_time over_us = lease_expiry_us(lease);
+        kith_time expiry_us = lease_expiry_us(lease);
 
-        if (!over_us || !is_of_service(&c->catalog, lease))
+        if (!expiry_us || !is_service_lease(&c->catalog, lease))
             continue;
-        if (t->now_us >= over_us) {
+        if (t->now_us >= expiry_us) {
             mark_ended(store, c, t, lease);
-            over_us = t->now_us + LEASE_EXPIRY_RETRY;
+            expiry_us = t->now_us + LEASE_EXPIRY_RETRY;
         }
-        leases_expect_expiry(leases, over_us);
+        leases_expect_expiry(leases, expiry_us);
     }
     return leases->expiry_us ? leases->expiry_us : KITH_NEVER;
 }

@@ -16,6 +16,6 @@ struct context;
 struct key_store;
 
 /* On a voter, proposes marking expired leases as ended. Returns the next deadline. */
-kith_time lease_expiry_settle(struct key_store *store, struct context *c, struct turn *t);
+kith_time lease_expiry_reconcile(struct key_store *store, struct context *c, struct turn *t);
 
 #endif

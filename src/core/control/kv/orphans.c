@@ -14,16 +14,16 @@ static bool has_majority(const struct context *c)
     return quorum_has_majority(quorum_of(&c->catalog));
 }
 
-bool orphans_others_may_decide(const struct context *c)
+bool orphans_is_minority_side(const struct context *c)
 {
     struct quorum q = quorum_of(&c->catalog);
 
-    return q.known - q.alive > q.known / 2;
+    return q.total - q.alive > q.total / 2;
 }
 
 static bool is_takeover_supported(const struct context *c)
 {
-    return members_feature(c->catalog.members) >= SESSIONS_TAKEOVER_LEVEL;
+    return members_feature_level(c->catalog.members) >= SESSIONS_TAKEOVER_LEVEL;
 }
 
 /* ---- client requests ---- */
@@ -31,7 +31,7 @@ static bool is_takeover_supported(const struct context *c)
 static void fail_request(struct turn *t, const struct incoming *in, bool forwarded,
                          enum fail_code code, const char *text)
 {
-    proposer_fail_one(t, in->route, in->envelope->correlation, forwarded, code, text);
+    proposer_reply_error(t, in->route, in->envelope->correlation, forwarded, code, text);
 }
 
 bool orphans_take_over(struct key_store *store, struct context *c, struct turn *t,
@@ -48,10 +48,10 @@ bool orphans_take_over(struct key_store *store, struct context *c, struct turn *
         fail_request(
             t, in, forwarded, FAIL_CODE_NO_MAJORITY,
             "the session's host is down, and too few hosts are left to decide about it: try again");
-    } else if (!place_coordinator(&c->catalog, id, &coordinator) ||
+    } else if (!coordinator_find(&c->catalog, id, &coordinator) ||
                ulid_equal(&coordinator, &c->self)) {
         row->moves++;
-        if (ulid_is_zero(&row->taken_from) && renewals_are_confirmed(c))
+        if (ulid_is_zero(&row->taken_from) && renewals_need_quorum(c))
             memcpy(row->taken_from.b, sessions_find(store, c, t, id)->key.data,
                    sizeof(row->taken_from.b));
         if (sessions_write(store, c, t, id, row) == 0)
@@ -74,7 +74,8 @@ bool orphans_take_over(struct key_store *store, struct context *c, struct turn *
 static kith_time expiry_time(const struct context *c, const struct turn *t,
                              const struct session_place *p)
 {
-    if (p->ended || node_is_alive(&c->catalog, &p->node) || !place_coordinates(&c->catalog, &p->id))
+    if (p->ended || node_is_alive(&c->catalog, &p->node) ||
+        !coordinator_is_self(&c->catalog, &p->id))
         return KITH_NEVER;
     if (!p->unwatched && !node_is_restarting(&c->catalog, &p->node))
         return t->now_us;
@@ -132,7 +133,7 @@ static void end_orphan(struct key_store *store, struct context *c, struct turn *
     arena_deinit(&mem);
 }
 
-kith_time orphans_settle(struct key_store *store, struct context *c, struct turn *t)
+kith_time orphans_reconcile(struct key_store *store, struct context *c, struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
     struct session_place *p;
@@ -140,8 +141,8 @@ kith_time orphans_settle(struct key_store *store, struct context *c, struct turn
     if (store->sessions.dirty) {
         store->sessions.dirty = false;
         scan_sessions(store, c, t);
-    } else if (t->now_us < store->sessions.orphans_us) {
-        return store->sessions.orphans_us;
+    } else if (t->now_us < store->sessions.orphan_deadline_us) {
+        return store->sessions.orphan_deadline_us;
     }
     TREE_FOREACH (p, session_places, &store->sessions.places) {
         if (p->end_us <= t->now_us) {
@@ -150,6 +151,6 @@ kith_time orphans_settle(struct key_store *store, struct context *c, struct turn
         }
         at_us = kith_time_min(at_us, p->end_us);
     }
-    store->sessions.orphans_us = at_us;
+    store->sessions.orphan_deadline_us = at_us;
     return at_us;
 }

@@ -13,7 +13,7 @@
  *
  * Only the original host can delete its row. So a session that ends here leaves a row marked `ended` until its other
  * rows are gone, and a returning host deletes the rows of sessions that were taken over. Both kinds of row are written
- * only when all hosts support them (members_feature()).
+ * only when all hosts support them (members_feature_level()).
  */
 #include "core/state/turn.h"
 
@@ -23,7 +23,7 @@ struct context;
 struct key_store;
 
 /* Whether the voters that this host considers down could form a majority. */
-bool orphans_others_may_decide(const struct context *c);
+bool orphans_is_minority_side(const struct context *c);
 
 /* Handles a request for a session whose host is down. Returns true if this host has taken the session over, with
  * *row updated. Otherwise the request was forwarded or refused. */
@@ -32,6 +32,6 @@ bool orphans_take_over(struct key_store *store, struct context *c, struct turn *
                        struct session_row *row);
 
 /* Ends the orphaned sessions that are due, and deletes obsolete rows. Returns when to call again. */
-kith_time orphans_settle(struct key_store *store, struct context *c, struct turn *t);
+kith_time orphans_reconcile(struct key_store *store, struct context *c, struct turn *t);
 
 #endif

@@ -9,14 +9,14 @@
 #include "lib/base/plant.h"
 
 struct renewal {
-    uint64_t number;
+    uint64_t id;
     struct ulid session;
     uint64_t route, correlation; /* of the request */
     bool forwarded;
     uint64_t set;        /* stamp of the voter set that is asked */
     struct ulid *voters; /* owned: the voters that have confirmed */
     uint32_t voters_n;
-    kith_time ask_us, until_us;
+    kith_time next_send_us, deadline_us;
 };
 
 void renewals_deinit(struct renewals *r)
@@ -26,20 +26,21 @@ void renewals_deinit(struct renewals *r)
     mem_free(r->items);
 }
 
-bool renewals_are_confirmed(const struct context *c)
+bool renewals_need_quorum(const struct context *c)
 {
-    return members_feature(c->catalog.members) >= FEATURE_RENEWALS && !PLANTED(PLANT_LOCAL_RENEWAL);
+    return members_feature_level(c->catalog.members) >= FEATURE_RENEWALS &&
+           !PLANTED(PLANT_LOCAL_RENEWAL);
 }
 
 /* ---- a voter ---- */
 
-static void follow_set(struct renewals *r, const struct context *c, const struct turn *t)
+static void track_voter_set(struct renewals *r, const struct context *c, const struct turn *t)
 {
-    if (r->started && r->set == c->catalog.voters.stamp)
+    if (r->started && r->voter_set == c->catalog.voters.stamp)
         return;
     r->started = true;
-    r->set = c->catalog.voters.stamp;
-    r->set_us = t->now_us;
+    r->voter_set = c->catalog.voters.stamp;
+    r->set_since_us = t->now_us;
 }
 
 /* Merges a session record and indexes it immediately. The index is normally updated only at the end of the step. */
@@ -51,10 +52,10 @@ static void merge_session(struct key_store *store, struct turn *t, struct bytes 
 
     if (record_decode(&record, bytes, &mem, &err) == 0 && record.table == TABLE_ID_SESSION) {
         (void)state_merge(t->state, bytes);
-        const struct row *row = state_held(t->state, TABLE_ID_SESSION, record.key);
+        const struct row *row = state_get_any(t->state, TABLE_ID_SESSION, record.key);
 
         if (row)
-            session_index_row(&store->sessions.places, row);
+            session_index_on_row(&store->sessions.places, row);
     }
     arena_deinit(&mem);
 }
@@ -89,7 +90,8 @@ void renewals_on_request(struct key_store *store, struct context *c, struct turn
         merge_session(store, t, request.record);
         if (confirm_as_voter(store, c, t, &request.session, &in->who.id, request.set)) {
             renewal_confirmed_encode(&out, &(struct renewal_confirmed){0});
-            turn_reply(t, in, WIRE_RENEWAL_CONFIRMED, buf_bytes(&out), state_unstored(t->state));
+            turn_reply(t, in, WIRE_RENEWAL_CONFIRMED, buf_bytes(&out),
+                       state_unstored_token(t->state));
         }
     }
     buf_deinit(&out);
@@ -118,7 +120,7 @@ static bool may_be_in_use(struct key_store *store, struct context *c, struct tur
 
     for (struct session_place *p = g.first; p != g.next;
          p = TREE_NEXT(session_places, /* tree= */ NULL, p)) {
-        kith_time since_us = store->renewals.set_us;
+        kith_time since_us = store->renewals.set_since_us;
 
         since_us = p->confirmed_us > since_us ? p->confirmed_us : since_us;
         bool recent = g.winner->expired && t->now_us < since_us + p->ttl_ms * KITH_MS;
@@ -129,14 +131,14 @@ static bool may_be_in_use(struct key_store *store, struct context *c, struct tur
     return false;
 }
 
-void renewals_check_ending(struct key_store *store, struct context *c, struct turn *t,
-                           const struct keys_ask *ask, struct keys_told *ret, struct arena *mem)
+void renewals_check_release(struct key_store *store, struct context *c, struct turn *t,
+                            const struct keys_ask *ask, struct keys_told *ret, struct arena *mem)
 {
     if (!ask->ending_n)
         return;
     struct ulid *kept = arena_array(mem, ask->ending_n, sizeof(*kept));
 
-    follow_set(&store->renewals, c, t);
+    track_voter_set(&store->renewals, c, t);
     for (uint32_t i = 0; i < ask->records_n; i++)
         merge_session(store, t, ask->records[i]);
     for (uint32_t i = 0; i < ask->ending_n; i++) {
@@ -154,23 +156,23 @@ void renewals_begin(struct key_store *store, struct context *c, struct turn *t,
     struct renewals *r = &store->renewals;
 
     if (r->count == RENEWALS_MAX) {
-        proposer_fail_one(t, in->route, in->envelope->correlation, forwarded, FAIL_CODE_BUSY,
-                          "too many renewals wait for the voters: try again");
+        proposer_reply_error(t, in->route, in->envelope->correlation, forwarded, FAIL_CODE_BUSY,
+                             "too many renewals wait for the voters: try again");
         return;
     }
     if (r->count == r->cap) {
         r->cap = r->cap ? 2 * r->cap : 4;
         r->items = mem_grow(r->items, r->cap, sizeof(*r->items));
     }
-    r->last = r->last ? r->last + 1 : forwarding_first(t);
-    r->items[r->count++] = (struct renewal){.number = r->last,
+    r->last_id = r->last_id ? r->last_id + 1 : forwarding_initial_id(t);
+    r->items[r->count++] = (struct renewal){.id = r->last_id,
                                             .session = *session,
                                             .route = in->route,
                                             .correlation = in->envelope->correlation,
                                             .forwarded = forwarded,
                                             .set = c->catalog.voters.stamp,
-                                            .until_us = t->now_us + RENEWALS_TIME};
-    c->keys_dirty = true;
+                                            .deadline_us = t->now_us + RENEWALS_TIMEOUT};
+    c->kv_dirty = true;
 }
 
 static bool has_confirmed(const struct renewal *renewal, const struct ulid *node)
@@ -195,10 +197,9 @@ void renewals_on_response(struct key_store *store, struct context *c, const stru
     for (uint32_t i = 0; i < store->renewals.count; i++) {
         struct renewal *renewal = &store->renewals.items[i];
 
-        if (renewal->number == in->envelope->correlation &&
-            voters_can_vote(&c->catalog, &in->who.id)) {
+        if (renewal->id == in->envelope->correlation && voters_can_vote(&c->catalog, &in->who.id)) {
             add_confirmation(renewal, &in->who.id);
-            c->keys_dirty = true;
+            c->kv_dirty = true;
         }
     }
 }
@@ -209,7 +210,8 @@ static struct session_place *own_entry(struct key_store *store, const struct con
     return session_index_find(&store->sessions.places, session, &c->self).own;
 }
 
-void renewals_prove(struct key_store *store, const struct context *c, const struct ulid *session)
+void renewals_mark_proven(struct key_store *store, const struct context *c,
+                          const struct ulid *session)
 {
     struct session_place *own = own_entry(store, c, session);
 
@@ -224,7 +226,7 @@ static bool is_confirmed(struct key_store *store, const struct context *c,
     struct quorum q = quorum_of(&c->catalog);
     bool half_suffices = own && own->proven_set == renewal->set;
 
-    return !q.waiting && q.known > 0 && 2 * renewal->voters_n + half_suffices > q.known;
+    return !q.waiting && q.total > 0 && 2 * renewal->voters_n + half_suffices > q.total;
 }
 
 static void request_confirmations(struct key_store *store, struct context *c, struct turn *t,
@@ -232,7 +234,7 @@ static void request_confirmations(struct key_store *store, struct context *c, st
 {
     struct buf payload = {0};
 
-    renewal->ask_us = t->now_us + RENEWALS_RETRY;
+    renewal->next_send_us = t->now_us + RENEWALS_RETRY;
     struct session_place *own = own_entry(store, c, &renewal->session);
 
     if (own) /* even on a non-voter, which must keep its row just as long (orphans.c) */
@@ -254,8 +256,7 @@ static void request_confirmations(struct key_store *store, struct context *c, st
 
         if (m->state == MEMBER_STATE_ALIVE && uri.len && !ulid_equal(&m->id, &c->self) &&
             voters_can_vote(&c->catalog, &m->id) && !has_confirmed(renewal, &m->id))
-            post_send(t->post, t->out, uri, WIRE_CONFIRM_RENEWAL, buf_bytes(&payload),
-                      renewal->number);
+            post_send(t->post, t->out, uri, WIRE_CONFIRM_RENEWAL, buf_bytes(&payload), renewal->id);
     }
     effects_wait(t->out, before);
     buf_deinit(&payload);
@@ -265,10 +266,10 @@ static void request_confirmations(struct key_store *store, struct context *c, st
  * late responses recognizable. */
 static void restart_renewal(struct renewals *r, const struct context *c, struct renewal *renewal)
 {
-    renewal->number = ++r->last;
+    renewal->id = ++r->last_id;
     renewal->set = c->catalog.voters.stamp;
     renewal->voters_n = 0;
-    renewal->ask_us = 0;
+    renewal->next_send_us = 0;
 }
 
 /* Returns true once the request has been answered. */
@@ -286,25 +287,25 @@ static bool advance_renewal(struct key_store *store, struct context *c, struct t
 
     if (renewal->set != c->catalog.voters.stamp)
         restart_renewal(&store->renewals, c, renewal);
-    if (own && t->now_us >= renewal->ask_us)
+    if (own && t->now_us >= renewal->next_send_us)
         request_confirmations(store, c, t, renewal);
     bool confirmed = own && is_confirmed(store, c, renewal);
 
     if (confirmed)
-        renewals_prove(store, c, &renewal->session);
+        renewals_mark_proven(store, c, &renewal->session);
     if (confirmed && !ulid_is_zero(&row.taken_from)) { /* the replaced row can be deleted now */
         row.taken_from = (struct ulid){0};
         (void)sessions_write(store, c, t, &renewal->session, &row);
     }
     if (!own)
-        proposer_fail_one(t, renewal->route, renewal->correlation, renewal->forwarded,
-                          lives ? FAIL_CODE_NOT_READY : FAIL_CODE_NOT_FOUND,
-                          lives ? "another host has taken the session over: try again"
-                                : "there is no such session: it has ended");
+        proposer_reply_error(t, renewal->route, renewal->correlation, renewal->forwarded,
+                             lives ? FAIL_CODE_NOT_READY : FAIL_CODE_NOT_FOUND,
+                             lives ? "another host has taken the session over: try again"
+                                   : "there is no such session: it has ended");
     else if (confirmed)
         sessions_reply(store, c, t, &in, renewal->forwarded, &renewal->session, &row);
-    else if (t->now_us >= renewal->until_us)
-        proposer_fail_one(
+    else if (t->now_us >= renewal->deadline_us)
+        proposer_reply_error(
             t, renewal->route, renewal->correlation, renewal->forwarded, FAIL_CODE_NO_MAJORITY,
             "too few voters confirmed the renewal, and the others may have ended the session: try again, or use another host");
     else
@@ -313,13 +314,13 @@ static bool advance_renewal(struct key_store *store, struct context *c, struct t
     return answered;
 }
 
-kith_time renewals_settle(struct key_store *store, struct context *c, struct turn *t)
+kith_time renewals_reconcile(struct key_store *store, struct context *c, struct turn *t)
 {
     struct renewals *r = &store->renewals;
     kith_time at_us = KITH_NEVER;
     uint32_t kept = 0;
 
-    follow_set(r, c, t);
+    track_voter_set(r, c, t);
     for (uint32_t i = 0; i < r->count; i++) {
         struct renewal *renewal = &r->items[i];
 
@@ -327,7 +328,7 @@ kith_time renewals_settle(struct key_store *store, struct context *c, struct tur
             mem_free(renewal->voters);
             continue;
         }
-        at_us = kith_time_min(at_us, kith_time_min(renewal->ask_us, renewal->until_us));
+        at_us = kith_time_min(at_us, kith_time_min(renewal->next_send_us, renewal->deadline_us));
         r->items[kept++] = *renewal;
     }
     r->count = kept;

@@ -19,9 +19,9 @@
  */
 #include "core/state/turn.h"
 
-#define RENEWALS_MAX   4096u /* in flight */
-#define RENEWALS_TIME  (2 * KITH_SEC)
-#define RENEWALS_RETRY (250 * KITH_MS)
+#define RENEWALS_MAX     4096u /* in flight */
+#define RENEWALS_TIMEOUT (2 * KITH_SEC)
+#define RENEWALS_RETRY   (250 * KITH_MS)
 
 struct context;
 struct key_store;
@@ -30,33 +30,34 @@ struct renewal;
 struct renewals {          /* valid and empty when zeroed */
     struct renewal *items; /* owned */
     uint32_t count, cap;
-    uint64_t last; /* the last correlation number used */
+    uint64_t last_id; /* the last correlation number used */
     bool started;
-    uint64_t set;     /* stamp of the voter set */
-    kith_time set_us; /* since when this daemon has known that set */
+    uint64_t voter_set;     /* stamp of the voter set */
+    kith_time set_since_us; /* since when this daemon has known that set */
 };
 
 void renewals_deinit(struct renewals *r);
 /* Whether renewals need the voters' confirmation, which requires that all members support it. */
-bool renewals_are_confirmed(const struct context *c);
+bool renewals_need_quorum(const struct context *c);
 
 /* Call after this host has renewed one of its sessions. The request is answered when the voters have confirmed the
  * renewal, or fails. */
 void renewals_begin(struct key_store *store, struct context *c, struct turn *t,
                     const struct incoming *in, bool forwarded, const struct ulid *session);
 /* Records that no earlier voter set can have released the locks of this local session. */
-void renewals_prove(struct key_store *store, const struct context *c, const struct ulid *session);
+void renewals_mark_proven(struct key_store *store, const struct context *c,
+                          const struct ulid *session);
 /* Messages confirm_renewal and renewal_confirmed. */
 void renewals_on_request(struct key_store *store, struct context *c, struct turn *t,
                          const struct incoming *in);
 void renewals_on_response(struct key_store *store, struct context *c, const struct incoming *in);
 /* Requests missing confirmations, and answers the renewals that are confirmed or have failed. Returns the next
  * deadline. */
-kith_time renewals_settle(struct key_store *store, struct context *c, struct turn *t);
+kith_time renewals_reconcile(struct key_store *store, struct context *c, struct turn *t);
 
 /* A voter's part in a lock release: stores ask->records, and lists in ret->kept the sessions whose locks must not be
  * released yet. Allocates in mem. */
-void renewals_check_ending(struct key_store *store, struct context *c, struct turn *t,
-                           const struct keys_ask *ask, struct keys_told *ret, struct arena *mem);
+void renewals_check_release(struct key_store *store, struct context *c, struct turn *t,
+                            const struct keys_ask *ask, struct keys_told *ret, struct arena *mem);
 
 #endif

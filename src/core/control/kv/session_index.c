@@ -30,7 +30,7 @@ static struct session_place *find_or_add(struct session_places *all, struct sess
     return p;
 }
 
-void session_index_row(struct session_places *all, const struct row *row)
+void session_index_on_row(struct session_places *all, const struct row *row)
 {
     struct session_place key, *p;
     struct arena mem = {0};

@@ -37,7 +37,7 @@ TREE_FUNCTIONS(session_places, session_place, by_id, session_place_compare)
 
 void session_index_deinit(struct session_places *all);
 /* A row of table session has changed. */
-void session_index_row(struct session_places *all, const struct row *row);
+void session_index_on_row(struct session_places *all, const struct row *row);
 
 /* The entries of one session. */
 struct session_group {

@@ -73,8 +73,8 @@ bool sessions_read(struct key_store *store, struct context *c, struct turn *t,
     return true;
 }
 
-bool sessions_valid(struct key_store *store, struct context *c, struct turn *t,
-                    const struct ulid *id, struct ulid *ret_node, struct session_row *ret)
+bool sessions_read_live(struct key_store *store, struct context *c, struct turn *t,
+                        const struct ulid *id, struct ulid *ret_node, struct session_row *ret)
 {
     struct arena mem = {0};
     bool valid =
@@ -87,7 +87,7 @@ bool sessions_valid(struct key_store *store, struct context *c, struct turn *t,
 
 /* ---- sessions that this host owns ---- */
 
-static struct session_due *find_own(struct sessions *s, const struct ulid *id)
+static struct session_timer *find_own(struct sessions *s, const struct ulid *id)
 {
     for (uint32_t i = 0; i < s->own_n; i++) {
         if (ulid_equal(&s->own[i].id, id))
@@ -100,26 +100,26 @@ static void restart_ttl(struct key_store *store, struct context *c, struct turn 
                         const struct ulid *id, uint32_t ttl_ms)
 {
     struct sessions *s = &store->sessions;
-    struct session_due *due = find_own(s, id);
+    struct session_timer *timer = find_own(s, id);
 
-    if (!due) {
+    if (!timer) {
         if (s->own_n == s->own_cap) {
             s->own_cap = s->own_cap ? 2 * s->own_cap : 16;
             s->own = mem_grow(s->own, s->own_cap, sizeof(*s->own));
         }
-        due = &s->own[s->own_n++];
-        due->id = *id;
+        timer = &s->own[s->own_n++];
+        timer->id = *id;
     }
-    due->at_us = ttl_ms ? t->now_us + ttl_ms * KITH_MS : KITH_NEVER;
+    timer->at_us = ttl_ms ? t->now_us + ttl_ms * KITH_MS : KITH_NEVER;
     c->dirty = true;
 }
 
 static void cancel_ttl(struct sessions *s, const struct ulid *id)
 {
-    struct session_due *due = find_own(s, id);
+    struct session_timer *timer = find_own(s, id);
 
-    if (due)
-        *due = s->own[--s->own_n];
+    if (timer)
+        *timer = s->own[--s->own_n];
 }
 
 static bool is_own(const struct context *c, struct bytes key)
@@ -156,19 +156,20 @@ static void index_row(struct key_store *store, struct context *c, struct turn *t
         session_index_find(&store->sessions.places, &id, &c->self).winner;
     struct session_place previous = winner ? *winner : (struct session_place){0};
 
-    session_index_row(&store->sessions.places, row);
+    session_index_on_row(&store->sessions.places, row);
     if (previous.ended && !state_get(t->state, TABLE_ID_SESSION, row->key))
         keep_ended(store, c, t, &previous);
 }
 
-void sessions_row(struct key_store *store, struct context *c, struct turn *t, const struct row *row)
+void sessions_on_row(struct key_store *store, struct context *c, struct turn *t,
+                     const struct row *row)
 {
     struct arena mem = {0};
     struct session_row value;
     struct wire_error err;
     struct ulid id;
 
-    keyfeed_touch(&store->keyfeed, TABLE_ID_SESSION, row->key);
+    keyfeed_mark_changed(&store->keyfeed, TABLE_ID_SESSION, row->key);
     index_row(store, c, t, row);
     store->sessions.dirty = store->keys.dirty = c->dirty = true;
     if (!is_own(c, row->key))
@@ -187,7 +188,7 @@ void sessions_start(struct key_store *store, struct context *c, struct turn *t)
     struct row row = {0};
 
     while (state_walk(t->state, TABLE_ID_SESSION, &row))
-        sessions_row(store, c, t, &row);
+        sessions_on_row(store, c, t, &row);
 }
 
 int sessions_write(struct key_store *store, struct context *c, struct turn *t,
@@ -270,7 +271,7 @@ static bool is_considered_dead(const struct context *c)
     return self && self->state == MEMBER_STATE_DEAD && !self->restarting;
 }
 
-kith_time sessions_settle(struct key_store *store, struct context *c, struct turn *t)
+kith_time sessions_reconcile(struct key_store *store, struct context *c, struct turn *t)
 {
     struct sessions *s = &store->sessions;
     kith_time at_us = KITH_NEVER;
@@ -305,7 +306,7 @@ void sessions_reply(struct key_store *store, struct context *c, struct turn *t,
     forwarded_encode(
         &out, &(struct forwarded){.kind = WIRE_SESSION_TOLD, .payload = buf_bytes(&payload)});
     turn_reply(t, in, forwarded ? WIRE_FORWARDED : WIRE_SESSION_TOLD,
-               forwarded ? buf_bytes(&out) : buf_bytes(&payload), state_unstored(t->state));
+               forwarded ? buf_bytes(&out) : buf_bytes(&payload), state_unstored_token(t->state));
     buf_deinit(&payload);
     buf_deinit(&out);
 }
@@ -332,9 +333,9 @@ static void reply_opened(struct key_store *store, struct context *c, struct turn
 {
     struct buf key = key_of(&c->self, id);
 
-    session_index_row(&store->sessions.places,
-                      state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key)));
-    renewals_prove(store, c, id);
+    session_index_on_row(&store->sessions.places,
+                         state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key)));
+    renewals_mark_proven(store, c, id);
     sessions_reply(store, c, t, in, /* forwarded= */ false, id, row);
     buf_deinit(&key);
 }
@@ -370,7 +371,7 @@ void sessions_open(struct key_store *store, struct context *c, struct turn *t,
 static void fail_request(struct turn *t, const struct incoming *in, bool forwarded,
                          enum fail_code code, const char *text)
 {
-    proposer_fail_one(t, in->route, in->envelope->correlation, forwarded, code, text);
+    proposer_reply_error(t, in->route, in->envelope->correlation, forwarded, code, text);
 }
 
 /* Returns true with the session's row if this host is responsible for it. Otherwise forwards or refuses the request. */
@@ -408,13 +409,13 @@ void sessions_renew(struct key_store *store, struct context *c, struct turn *t,
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else if (!find_or_forward(store, c, t, in, forwarded, &request.id, &row, &mem)) {
         ; /* already forwarded or refused */
-    } else if (orphans_others_may_decide(c)) {
+    } else if (orphans_is_minority_side(c)) {
         fail_request(
             t, in, forwarded, FAIL_CODE_NO_MAJORITY,
             "this host is on the minority side of a partition: the other side may have ended the session");
     } else {
         restart_ttl(store, c, t, &request.id, row.ttl_ms);
-        if (renewals_are_confirmed(c))
+        if (renewals_need_quorum(c))
             renewals_begin(store, c, t, in, forwarded, &request.id);
         else
             sessions_reply(store, c, t, in, forwarded, &request.id, &row);

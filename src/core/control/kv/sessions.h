@@ -25,27 +25,27 @@ struct context;
 struct key_store;
 struct row;
 
-struct session_due { /* the expiry of a session that this host owns */
+struct session_timer { /* the expiry of a session that this host owns */
     struct ulid id;
     kith_time at_us; /* KITH_NEVER: without a TTL */
 };
 
-struct sessions {            /* valid and empty when zeroed */
-    struct session_due *own; /* owned */
+struct sessions {              /* valid and empty when zeroed */
+    struct session_timer *own; /* owned */
     uint32_t own_n, own_cap;
     struct session_places places;
-    bool dirty;           /* rows or members have changed, so orphans.h must rescan */
-    kith_time orphans_us; /* when the next orphaned session expires */
+    bool dirty;                   /* rows or members have changed, so orphans.h must rescan */
+    kith_time orphan_deadline_us; /* when the next orphaned session expires */
 };
 
 void sessions_deinit(struct sessions *s);
 /* Resumes the stored sessions after a daemon start. */
 void sessions_start(struct key_store *store, struct context *c, struct turn *t);
 /* A row of table session has changed. */
-void sessions_row(struct key_store *store, struct context *c, struct turn *t,
-                  const struct row *row);
+void sessions_on_row(struct key_store *store, struct context *c, struct turn *t,
+                     const struct row *row);
 /* Ends this host's expired sessions, and its watched sessions if it is considered dead. Returns when to call again. */
-kith_time sessions_settle(struct key_store *store, struct context *c, struct turn *t);
+kith_time sessions_reconcile(struct key_store *store, struct context *c, struct turn *t);
 
 /* Requests of clients: open_session, renew_session, end_session. */
 void sessions_open(struct key_store *store, struct context *c, struct turn *t,
@@ -63,8 +63,8 @@ bool sessions_read(struct key_store *store, struct context *c, struct turn *t,
                    const struct ulid *id, struct ulid *ret_node, struct session_row *ret,
                    struct arena *mem);
 /* Whether the session is known and session_is_alive(). *ret has no name. */
-bool sessions_valid(struct key_store *store, struct context *c, struct turn *t,
-                    const struct ulid *id, struct ulid *ret_node, struct session_row *ret);
+bool sessions_read_live(struct key_store *store, struct context *c, struct turn *t,
+                        const struct ulid *id, struct ulid *ret_node, struct session_row *ret);
 /* Whether the session has not ended, and is `unwatched` or its node is alive or restarting. */
 bool session_is_alive(const struct context *c, const struct ulid *node,
                       const struct session_row *row);

@@ -32,7 +32,8 @@ bool attachment_is_on(const struct network_attachment *a, struct bytes stack,
     return false;
 }
 
-bool attachments_share(const struct network_attachment *a, const struct network_attachment *b)
+bool attachments_share_network(const struct network_attachment *a,
+                               const struct network_attachment *b)
 {
     for (uint32_t k = 0; k < b->networks_n; k++) {
         if (attachment_is_on(a, b->stack, &b->networks[k]))
@@ -68,10 +69,11 @@ struct bytes attachment_hostname(const struct ulid *instance, struct arena *mem)
 {
     struct ulid_text text = ulid_text(instance);
 
-    return attachment_name(bytes_of(text.s + ULID_TEXT_LEN - HOSTNAME_LEN, HOSTNAME_LEN), mem);
+    return attachment_normalize_name(bytes_of(text.s + ULID_TEXT_LEN - HOSTNAME_LEN, HOSTNAME_LEN),
+                                     mem);
 }
 
-struct bytes attachment_name(struct bytes text, struct arena *mem)
+struct bytes attachment_normalize_name(struct bytes text, struct arena *mem)
 {
     uint8_t *lower = arena_alloc(mem, text.len + 1);
 

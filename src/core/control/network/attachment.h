@@ -20,7 +20,8 @@ struct network_attachment attachment_of(const struct service_spec *spec, struct 
 /* Whether `a` is attached to `network`, which a service of `stack` lists. */
 bool attachment_is_on(const struct network_attachment *a, struct bytes stack,
                       const struct network_use *network);
-bool attachments_share(const struct network_attachment *a, const struct network_attachment *b);
+bool attachments_share_network(const struct network_attachment *a,
+                               const struct network_attachment *b);
 /* Whether the stacks and network lists are equal, so that the containers can share a link group. */
 bool attachments_match(const struct network_attachment *a, const struct network_attachment *b);
 bool attachment_is_internal(const struct network_attachment *a);
@@ -29,6 +30,6 @@ bool attachment_is_internal(const struct network_attachment *a);
 struct bytes attachment_hostname(const struct ulid *instance, struct arena *mem);
 
 /* A copy in lower case; empty if the text cannot be a name in DNS and /etc/hosts. */
-struct bytes attachment_name(struct bytes text, struct arena *mem);
+struct bytes attachment_normalize_name(struct bytes text, struct arena *mem);
 
 #endif

@@ -9,18 +9,18 @@ const struct service_spec *confining_apply(const struct catalog *c, struct turn 
                                            const struct service_spec *specs, uint32_t n,
                                            struct arena *mem)
 {
-    bool limited =
-        in && in->permissions && members_feature(c->members) >= FEATURE_NETWORKS &&
-        !authority_allows(in->permissions, ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_NODE),
+    bool restricted =
+        in && in->permissions && members_feature_level(c->members) >= FEATURE_NETWORKS &&
+        !authority_allows(in->permissions, ACCESS_RIGHT_RUN, authority_wildcard(OBJECT_KIND_NODE),
                           /* why= */ NULL);
     struct service_spec *copy = arena_array(mem, n, sizeof(*copy));
 
     for (uint32_t k = 0; k < n; k++) {
         copy[k] = specs[k];
         image_logins_assign(c, t, in, &copy[k], mem);
-        if (limited)
+        if (restricted)
             copy[k].network.confined = specs[k].network.mode == NETWORK_MODE_HOST;
     }
-    own_users_assign(c, t->rng, copy, n, limited);
+    own_users_assign(c, t->rng, copy, n, restricted);
     return copy;
 }

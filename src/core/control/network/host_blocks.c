@@ -13,7 +13,7 @@ struct host_claims host_claims_read(const struct catalog *c, const struct state 
 {
     struct host_claims all = {arena_array(mem, members_count(c->members), sizeof(*all.items)), 0};
     struct host_claim **holders =
-        arena_array(mem, range_blocks(range), sizeof(struct host_claim *));
+        arena_array(mem, range_block_count(range), sizeof(struct host_claim *));
 
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
         struct host_claim *claim = &all.items[all.count];
@@ -78,7 +78,7 @@ static uint32_t reserve_free_block(bool *taken, uint32_t count, const struct uli
 static uint32_t pick_block(const struct host_claims *all, const struct catalog *c,
                            struct network_range range, bool include_absent, struct arena *mem)
 {
-    uint32_t count = range_blocks(range);
+    uint32_t count = range_block_count(range);
     bool *taken = arena_array(mem, count, sizeof(*taken));
 
     for (uint32_t k = 0; k < all->count; k++) {

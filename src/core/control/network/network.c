@@ -43,24 +43,24 @@ void network_deinit(struct network *n)
     buf_deinit(&n->problem);
 }
 
-void network_touch(struct network *n, struct context *c)
+void network_mark_dirty(struct network *n, struct context *c)
 {
     n->dirty = true;
     if (n->active || c->catalog.networked)
         c->deadline_us = kith_time_min(c->deadline_us, n->not_before_us);
 }
 
-void network_row_changed(struct network *n, struct context *c, const struct row *row)
+void network_on_row(struct network *n, struct context *c, const struct row *row)
 {
     if (table_feeds(row->table, FEEDS_NETWORK))
-        network_touch(n, c);
+        network_mark_dirty(n, c);
 }
 
-void network_applied(struct network *n, struct context *c, const struct network_status *status)
+void network_on_applied(struct network *n, struct context *c, const struct network_status *status)
 {
     arena_reset(&n->status_mem);
     network_status_copy(&n->status_mem, &n->status, status);
-    network_touch(n, c);
+    network_mark_dirty(n, c);
     c->dirty = true; /* containers may wait for this plan */
 }
 
@@ -96,7 +96,8 @@ static bool refresh_networked_flags(struct catalog *c)
 
 /* Finds a member whose address is inside the private range. Such a host would become unreachable, because the
  * nftables rules drop packets from the range that arrive on other links. */
-static const struct member *member_in_range(const struct catalog *c, struct network_range range)
+static const struct member *find_member_in_range(const struct catalog *c,
+                                                 struct network_range range)
 {
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
         uint32_t address;
@@ -108,21 +109,21 @@ static const struct member *member_in_range(const struct catalog *c, struct netw
     return NULL;
 }
 
-static void find_problem(struct network *n, const struct member *inside, uint32_t block,
+static void find_problem(struct network *n, const struct member *conflict, uint32_t block,
                          struct buf *out)
 {
     struct ipv4_text base = ipv4_text(n->range.base);
 
-    if (inside)
+    if (conflict)
         buf_printf(out,
                    "the address of host " BYTES_FMT " is in the private range %s/%u; start every "
                    "kithd with another --network-range",
-                   BYTES_ARG(inside->row->name), base.s, n->range.bits);
+                   BYTES_ARG(conflict->row->name), base.s, n->range.bits);
     else if (!block)
         buf_printf(out,
                    "all %u blocks of the private range %s/%u are in use; `kith forget` hosts that "
                    "are gone, or start every kithd with a larger --network-range",
-                   (unsigned)range_blocks(n->range), base.s, n->range.bits);
+                   (unsigned)range_block_count(n->range), base.s, n->range.bits);
     else
         buf_append(out, n->status.problem.data, n->status.problem.len);
 }
@@ -170,14 +171,14 @@ static void put_row(struct network *n, struct context *c, struct turn *t, struct
     buf_deinit(&value);
 }
 
-void network_listeners(struct network *n, struct context *c, struct turn *t,
-                       const struct port_listeners *listeners)
+void network_on_listeners(struct network *n, struct context *c, struct turn *t,
+                          const struct port_listeners *listeners)
 {
     arena_reset(&n->listeners_mem);
     port_listeners_copy(&n->listeners_mem, &n->listeners, listeners);
     if (n->active)
-        network_touch(n, c);
-    else if (members_feature(c->catalog.members) >= FEATURE_NETWORKS)
+        network_mark_dirty(n, c);
+    else if (members_feature_level(c->catalog.members) >= FEATURE_NETWORKS)
         put_row(n, c, t, (struct network_row){0});
 }
 
@@ -202,7 +203,7 @@ static uint32_t claim_block(struct network *n, struct context *c, struct turn *t
 {
     struct host_claims hosts = host_claims_read(&c->catalog, t->state, n->range, mem);
     const struct host_claim *own = host_claims_find(&hosts, &c->self);
-    const struct member *inside = member_in_range(&c->catalog, n->range);
+    const struct member *conflict = find_member_in_range(&c->catalog, n->range);
     struct network_row row = {.range = n->range,
                               .key = n->key.public_key,
                               .port = n->port,
@@ -210,10 +211,10 @@ static uint32_t claim_block(struct network *n, struct context *c, struct turn *t
                               .taken_n = n->status.taken_n};
     struct buf problem = {0};
 
-    if (own && own->valid && !inside) {
+    if (own && own->valid && !conflict) {
         row.block = own->row.block;
         row.claimed_ms = own->row.claimed_ms;
-    } else if (!inside) {
+    } else if (!conflict) {
         row.block = host_claims_pick_block(&hosts, &c->catalog, n->range, mem);
         row.claimed_ms = row.block ? t->wall_us / KITH_MS : 0;
         if (own && own->row.block && range_equal(own->row.range, n->range))
@@ -222,7 +223,7 @@ static uint32_t claim_block(struct network *n, struct context *c, struct turn *t
                        "networks on this host restart with new addresses",
                        ipv4_text(own->row.block).s);
     }
-    find_problem(n, inside, row.block, &problem);
+    find_problem(n, conflict, row.block, &problem);
     if (!problem.len)
         compare_ranges(n, &c->catalog, &hosts, row.claimed_ms, &problem);
     row.problem = buf_bytes(&problem);
@@ -321,8 +322,8 @@ static void tear_down_network(struct network *n, struct context *c, struct turn 
     n->active = false;
 }
 
-kith_time network_settle(struct network *n, struct lost *lost, const struct endpoint_set *endpoints,
-                         struct context *c, struct turn *t)
+kith_time network_reconcile(struct network *n, struct lost *lost,
+                            const struct endpoint_set *endpoints, struct context *c, struct turn *t)
 {
     if (!n->active && !c->catalog.networked)
         return KITH_NEVER;

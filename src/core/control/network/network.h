@@ -44,19 +44,20 @@ void network_start(struct network *n, struct context *c, const struct turn *t,
 void network_deinit(struct network *n);
 
 /* Call for every changed row. */
-void network_row_changed(struct network *n, struct context *c, const struct row *row);
+void network_on_row(struct network *n, struct context *c, const struct row *row);
 /* Marks the plan as stale after a change other than a row: a member, a probe of a lost host, or the mesh. */
-void network_touch(struct network *n, struct context *c);
+void network_mark_dirty(struct network *n, struct context *c);
 /* Handles EVENT_NETWORK. */
-void network_applied(struct network *n, struct context *c, const struct network_status *status);
+void network_on_applied(struct network *n, struct context *c, const struct network_status *status);
 
 /* Handles EVENT_LISTENERS. The listeners are published even before the first private service exists, because other
  * hosts need them to reject a port conflict at apply. */
-void network_listeners(struct network *n, struct context *c, struct turn *t,
-                       const struct port_listeners *listeners);
+void network_on_listeners(struct network *n, struct context *c, struct turn *t,
+                          const struct port_listeners *listeners);
 
 /* Recomputes the plan if it is due. Returns the next deadline. */
-kith_time network_settle(struct network *n, struct lost *lost, const struct endpoint_set *endpoints,
-                         struct context *c, struct turn *t);
+kith_time network_reconcile(struct network *n, struct lost *lost,
+                            const struct endpoint_set *endpoints, struct context *c,
+                            struct turn *t);
 
 #endif

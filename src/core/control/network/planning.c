@@ -60,7 +60,7 @@ static bool may_still_run(struct builder *b, const struct instance *i)
     if (!host || !lost || lost->replaced)
         return false;
     if (p->turn->now_us >= lost->lost_us + PLANNING_PROBE_US)
-        return instance_placed(b->catalog, i);
+        return instance_is_placed(b->catalog, i);
     return lost_probe_port(p->lost, p->turn, host, (struct bytes){0}, /* port= */ 0, &p->at_us) !=
            REACH_NO_RESPONSE;
 }
@@ -69,8 +69,8 @@ static enum rank rank_of(struct builder *b, const struct instance *i)
 {
     if (!instance_state_has_process((enum instance_state)i->state))
         return RANK_NONE;
-    if (instance_healthy(b->catalog, i)) {
-        if (maintenance_of(b->in->endpoints, instance_node(i), instance_id(i)))
+    if (instance_is_healthy(b->catalog, i)) {
+        if (maintenance_find_reason(b->in->endpoints, instance_node(i), instance_id(i)))
             return RANK_STOPPING;
         return instance_is_serving(b->catalog, i) ? RANK_SERVING : RANK_HEALTHY;
     }
@@ -159,7 +159,7 @@ struct ordered_port {
 static void add_published_ports(struct builder *b, const struct private_service *s,
                                 struct backends anywhere, struct backends here)
 {
-    if (!anywhere.n && !service_active(b->catalog, s->service))
+    if (!anywhere.n && !service_is_active(b->catalog, s->service))
         return; /* a stopped service frees its ports */
     for (uint32_t k = 0; k < s->spec->network.publish_n; k++) {
         const struct published_port *want = &s->spec->network.publish[k];
@@ -274,7 +274,7 @@ struct ranked_name {
 
 static void add_name(struct builder *b, struct ranked_name one, struct bytes text)
 {
-    one.name.name = attachment_name(text, b->in->mem);
+    one.name.name = attachment_normalize_name(text, b->in->mem);
     if (one.name.name.len)
         PUSH(&b->names, one);
 }
@@ -317,7 +317,7 @@ static void fill_group(struct builder *b, const struct network_attachment *group
             {.scope = member.group, .address = member.address, .kind = PLAN_NAME_KIND_CONTAINER},
             false};
 
-        if (!attachments_share(group, &c->row->network))
+        if (!attachments_share_network(group, &c->row->network))
             continue;
         PUSH(&b->members, member);
         add_name(b, host, attachment_hostname(instance_id(c->instance), b->in->mem));
@@ -326,7 +326,7 @@ static void fill_group(struct builder *b, const struct network_attachment *group
         const struct private_service *s = &b->in->services->items[k];
         struct plan_member member = {group->group, s->address};
 
-        if (!s->address || !attachments_share(group, &s->networks))
+        if (!s->address || !attachments_share_network(group, &s->networks))
             continue;
         PUSH(&b->members, member);
         add_service_names(b, group, s, &backends[k]);
@@ -376,7 +376,8 @@ static const struct private_service *find_reachable_service(const struct builder
     const struct service *s = catalog_find(b->catalog, name);
     const struct private_service *found = s ? private_services_find(b->in->services, &s->id) : NULL;
 
-    return found && found->address && attachments_share(from, &found->networks) ? found : NULL;
+    return found && found->address && attachments_share_network(from, &found->networks) ? found
+                                                                                        : NULL;
 }
 
 static void add_links(struct builder *b, const struct network_attachment *from,
@@ -395,7 +396,8 @@ static void add_links(struct builder *b, const struct network_attachment *from,
 static void add_redirect(struct builder *b, const struct container *c,
                          const struct service_spec *to, uint32_t address, uint16_t port)
 {
-    uint16_t number = mesh_number_for(b->in->context->mesh, to, c->instance->service->row.name);
+    uint16_t number =
+        mesh_number_for_caller(b->in->context->mesh, to, c->instance->service->row.name);
     struct plan_redirect one = {c->row->network.address, address, port ? port : number,
                                 MESH_BASE + number, PORT_MESH};
 
@@ -435,7 +437,7 @@ static void redirect_neighbours(struct builder *b, const struct container *c)
         const struct private_service *s = &b->in->services->items[k];
 
         if (s->spec->mesh.kind == MESH_KIND_NONE || !s->address || !mesh_port(s->spec) ||
-            !attachments_share(&c->row->network, &s->networks))
+            !attachments_share_network(&c->row->network, &s->networks))
             continue;
         b->in->uses_mesh = true;
         if (s->spec->mesh.allow_n || mesh_address_is_ready(b->in->context->mesh, s->spec->name))
@@ -493,13 +495,13 @@ static void fill_containers(struct builder *b, const struct plan_service *backen
 
 /* ---- confined services of this host ---- */
 
-struct guarded {
+struct guarded_address {
     uint32_t address;
     struct bytes stack;
 };
 
 /* Collects this host's mesh addresses that lead to a private service, including per-caller addresses. */
-static const struct guarded *fill_guarded(struct builder *b)
+static const struct guarded_address *fill_guarded(struct builder *b)
 {
     struct mesh_addresses *mesh = b->in->context->mesh;
     struct buf all = {0};
@@ -513,11 +515,12 @@ static const struct guarded *fill_guarded(struct builder *b)
 
         if (!to)
             continue;
-        struct guarded one = {MESH_BASE + mesh_number(mesh, name), to->networks.stack};
+        struct guarded_address one = {MESH_BASE + mesh_ensure_number(mesh, name),
+                                      to->networks.stack};
 
         PUSH(&all, one);
     }
-    const struct guarded *list = finish_list(b, &all, sizeof(*list), &b->plan->guarded_n);
+    const struct guarded_address *list = finish_list(b, &all, sizeof(*list), &b->plan->guarded_n);
     uint32_t *addresses = arena_array(b->in->mem, b->plan->guarded_n, sizeof(*addresses));
 
     for (uint32_t k = 0; k < b->plan->guarded_n; k++)
@@ -539,7 +542,7 @@ static void fill_confined(struct builder *b)
 {
     const struct state *state = b->in->turn->state;
     struct bytes self = ulid_bytes(&b->catalog->self);
-    const struct guarded *guarded = fill_guarded(b);
+    const struct guarded_address *guarded = fill_guarded(b);
 
     for (const struct row *row = state_first(state, TABLE_ID_INSTANCE, self); row;
          row = state_next(state, row, self)) {

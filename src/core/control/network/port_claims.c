@@ -27,7 +27,7 @@ static struct port_claims published_claims(const struct service_spec *spec)
     return (struct port_claims){spec->network.publish, spec->network.publish_n};
 }
 
-struct port_claims port_claims_of(const struct service_spec *spec, struct arena *mem)
+struct port_claims port_claims_from_spec(const struct service_spec *spec, struct arena *mem)
 {
     struct published_port *fixed = NULL;
     uint32_t count = 0;
@@ -49,8 +49,8 @@ struct port_claims port_claims_published(const struct catalog *c, const struct s
                                                      : (struct port_claims){0};
 }
 
-struct port_claims port_claims_held(const struct catalog *c, const struct state *state,
-                                    const struct service *s, struct arena *mem)
+struct port_claims port_claims_list_all(const struct catalog *c, const struct state *state,
+                                        const struct service *s, struct arena *mem)
 {
     struct service_address_row chosen;
     struct wire_error err;
@@ -58,7 +58,7 @@ struct port_claims port_claims_held(const struct catalog *c, const struct state 
 
     if (!s || !service_exists(c, s))
         return (struct port_claims){0};
-    struct port_claims requested = port_claims_of(service_spec(c, s), mem);
+    struct port_claims requested = port_claims_from_spec(service_spec(c, s), mem);
 
     if (!requested.count ||
         !state_get_into(state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(&s->id), &row) ||
@@ -85,8 +85,8 @@ const struct published_port *port_claims_find(struct port_claims all,
     return NULL;
 }
 
-const struct published_port *port_claims_same(struct port_claims all,
-                                              const struct published_port *p)
+const struct published_port *port_claims_find_exact(struct port_claims all,
+                                                    const struct published_port *p)
 {
     for (uint32_t k = 0; k < all.count; k++) {
         const struct published_port *q = &all.items[k];

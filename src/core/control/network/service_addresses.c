@@ -73,7 +73,7 @@ static void claim_missing(struct pool *p, struct private_service *s, uint16_t *p
     const struct network_spec *spec = &s->spec->network;
     struct assigned_port *assigned = arena_array(p->mem, spec->publish_n, sizeof(*assigned));
     uint64_t hash = hash64(s->spec->name) >> 1;
-    uint32_t count = range_services(p->range);
+    uint32_t count = range_service_count(p->range);
 
     for (uint32_t k = 0; k < count && !s->row.index; k++) {
         if (reserve_index(p, (uint32_t)((hash + k) % count))) {
@@ -81,7 +81,7 @@ static void claim_missing(struct pool *p, struct private_service *s, uint16_t *p
             s->row.claimed_ms = p->now_ms;
         }
     }
-    s->address = s->row.index ? range_service(p->range, s->row.index) : 0;
+    s->address = s->row.index ? range_service_address(p->range, s->row.index) : 0;
     s->row.ports = assigned;
     s->row.ports_n = 0;
     for (uint32_t k = 0; k < spec->publish_n; k++) {
@@ -163,7 +163,7 @@ struct private_services private_services_read(const struct catalog *c, const str
             one->row = (struct service_address_row){0};
     }
     struct pool pool = {.range = range,
-                        .indexes = arena_alloc(mem, range_services(range) / 8),
+                        .indexes = arena_alloc(mem, range_service_count(range) / 8),
                         .now_ms = t->wall_us / KITH_MS,
                         .mem = mem};
 
@@ -205,7 +205,7 @@ void private_services_record(const struct private_services *all, struct context 
             (state_get_into(t->state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(id), &stored) &&
              bytes_equal(stored.value, buf_bytes(&value))))
             continue;
-        if (place_coordinator(&c->catalog, id, &coordinator) && ulid_equal(&coordinator, &c->self))
+        if (coordinator_find(&c->catalog, id, &coordinator) && ulid_equal(&coordinator, &c->self))
             (void)state_put(t->state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(id), buf_bytes(&value),
                             /* major= */ 0, /* expires_ms= */ 0);
     }

@@ -23,7 +23,7 @@ static struct avoid *find_avoid(const struct avoids *a, const struct ulid *servi
 void avoids_expire(struct avoids *a, kith_time now_us)
 {
     for (size_t k = a->count; k-- > 0;) {
-        if (now_us >= a->items[k].until_us + AVOID_LONGEST)
+        if (now_us >= a->items[k].until_us + AVOID_BACKOFF_MAX)
             a->items[k] = a->items[--a->count];
     }
 }
@@ -41,7 +41,7 @@ void avoid_host(struct avoids *a, const struct placement *p, kith_time wait_us, 
         entry = &a->items[a->count++];
         *entry = (struct avoid){.service = p->service, .node = p->row.node, .slot = p->slot};
     }
-    kith_time longest_us = wait_us < AVOID_FAILED ? AVOID_FAILED : AVOID_LONGEST;
+    kith_time longest_us = wait_us < AVOID_FAILED ? AVOID_FAILED : AVOID_BACKOFF_MAX;
 
     for (uint32_t k = 0; k < entry->attempts && wait_us < longest_us; k++)
         wait_us *= 2;
@@ -58,10 +58,10 @@ void avoid_clear(struct avoids *a, const struct placement *p, const struct ulid 
         *entry = a->items[--a->count];
 }
 
-struct avoided avoids_of_slot(const struct avoids *a, const struct ulid *service,
-                              const struct slot *slot)
+struct slot_avoids avoids_of_slot(const struct avoids *a, const struct ulid *service,
+                                  const struct slot *slot)
 {
-    struct avoided ret = {0};
+    struct slot_avoids ret = {0};
 
     for (size_t k = 0; k < a->count && ret.count <= AVOIDED_MAX; k++) {
         const struct avoid *entry = &a->items[k];

@@ -9,7 +9,7 @@
 
 #define AVOID_REFUSED (1 * KITH_SEC)
 #define AVOID_FAILED  (60 * KITH_SEC)
-#define AVOID_LONGEST                                                                              \
+#define AVOID_BACKOFF_MAX                                                                          \
     (10 *                                                                                          \
      KITH_MIN) /* Maximum backoff after failures. After refusals the maximum is AVOID_FAILED, because retrying is cheap. */
 #define AVOIDS_MAX 4096
@@ -27,7 +27,7 @@ struct avoids { /* zero-initialize for an empty set */
 };
 
 void avoids_deinit(struct avoids *a);
-/* Drops entries whose backoff ended at least AVOID_LONGEST ago. */
+/* Drops entries whose backoff ended at least AVOID_BACKOFF_MAX ago. */
 void avoids_expire(struct avoids *a, kith_time now_us);
 
 /* Starts a backoff for the placement's host and slot, with `wait_us` as the initial delay. Repeated calls for the
@@ -37,12 +37,12 @@ void avoid_host(struct avoids *a, const struct placement *p, kith_time wait_us, 
 void avoid_clear(struct avoids *a, const struct placement *p, const struct ulid *node);
 /* The entries of one slot, collected once so that checking thousands of hosts is cheap. */
 #define AVOIDED_MAX 16
-struct avoided {
+struct slot_avoids {
     const struct avoid *items[AVOIDED_MAX];
     uint32_t count; /* AVOIDED_MAX + 1 if `items` overflowed */
 };
-struct avoided avoids_of_slot(const struct avoids *a, const struct ulid *service,
-                              const struct slot *slot);
+struct slot_avoids avoids_of_slot(const struct avoids *a, const struct ulid *service,
+                                  const struct slot *slot);
 /* If the host is avoided, also lowers *at_us to the end of the backoff. */
 bool is_avoided(const struct avoids *a, const struct ulid *service, const struct slot *slot,
                 const struct ulid *node, kith_time now_us, kith_time *at_us);

@@ -21,7 +21,7 @@ static bool add_directory(struct backup_scope *scope, struct backup_part *parts,
                           const struct catalog *c, const struct service_spec *spec,
                           const struct placement *p)
 {
-    const struct volume *v = hold_volume(c, p);
+    const struct volume *v = hold_find_volume(c, p);
     struct data_location data = hold_locate(c, p);
 
     if (ulid_is_zero(&data.node) || ulid_is_zero(&data.lineage) ||
@@ -40,7 +40,7 @@ static bool add_volumes(struct backup_scope *scope, struct backup_part *parts,
                         const struct catalog *c, const struct service_spec *spec, struct arena *mem)
 {
     struct bytes names[BACKUP_PARTS_MAX];
-    uint32_t n = backup_volume_names(spec, names);
+    uint32_t n = backup_list_volumes(spec, names);
 
     for (uint32_t k = 0; k < n; k++) {
         const struct volume *v = volumes_find(&c->volumes, names[k]);
@@ -52,7 +52,7 @@ static bool add_volumes(struct backup_scope *scope, struct backup_part *parts,
                         (scope->parts_n && !ulid_equal(&v->home, &scope->node));
         scope->node = v->home;
         parts[scope->parts_n++] =
-            (struct backup_part){.name = backup_volume_part(spec, names[k], mem), .id = v->id};
+            (struct backup_part){.name = backup_volume_dir_name(spec, names[k], mem), .id = v->id};
     }
     return true;
 }
@@ -60,13 +60,13 @@ static bool add_volumes(struct backup_scope *scope, struct backup_part *parts,
 /* Uses the configured count: a stopped service wants no slots, but its data still needs backups. */
 static bool is_within_count(const struct service *s, const struct slot *slot)
 {
-    if (service_every_host(s))
+    if (service_is_per_host(s))
         return slot->len == SLOT_NODE_LEN;
     return slot_number(slot) < (s->has_count ? s->count.count : s->spec_count.count);
 }
 
-uint32_t backup_scopes(const struct backup_scope **ret, const struct catalog *c,
-                       const struct service *s, struct arena *mem)
+uint32_t backup_list_scopes(const struct backup_scope **ret, const struct catalog *c,
+                            const struct service *s, struct arena *mem)
 {
     const struct service_spec *spec = service_spec(c, s);
     const struct slot first = slot_ordinal(0);
@@ -74,17 +74,17 @@ uint32_t backup_scopes(const struct backup_scope **ret, const struct catalog *c,
     struct placement *p;
     uint32_t capacity = 1, n = 0;
 
-    TREE_FOREACH_FROM(p, placement_tree, directories ? service_placements(s) : NULL)
+    TREE_FOREACH_FROM(p, placement_tree, directories ? service_first_placement(s) : NULL)
     capacity++;
     struct backup_scope *all = arena_array(mem, capacity, sizeof(*all));
     struct backup_part *parts = arena_array(mem, BACKUP_PARTS_MAX, sizeof(*parts));
 
     *ret = all;
     all[0] = make_scope(&first, parts, mem);
-    if (spec && !service_every_host(s) &&
+    if (spec && !service_is_per_host(s) &&
         (!directories || add_directory(all, parts, c, spec, catalog_placement(s, &first))))
         n += add_volumes(all, parts, c, spec, mem) && all[0].parts_n;
-    TREE_FOREACH_FROM(p, placement_tree, directories ? service_placements(s) : NULL)
+    TREE_FOREACH_FROM(p, placement_tree, directories ? service_first_placement(s) : NULL)
     {
         if (slot_compare(&p->slot, &first) == 0 || !is_within_count(s, &p->slot))
             continue;

@@ -15,7 +15,7 @@ struct backup_scope {
 
 /* Lists one scope per slot that has data, in slot order, whether or not the service has `backup`. Returns the count.
  * Allocates in `mem`. */
-uint32_t backup_scopes(const struct backup_scope **ret, const struct catalog *c,
-                       const struct service *s, struct arena *mem);
+uint32_t backup_list_scopes(const struct backup_scope **ret, const struct catalog *c,
+                            const struct service *s, struct arena *mem);
 
 #endif

@@ -24,7 +24,7 @@ void balance_request_now(struct balance *b, int64_t requested_ms)
     b->next_poll_us = b->next_move_us = 0;
 }
 
-void balance_member_changed(struct balance *b)
+void balance_on_member(struct balance *b)
 {
     b->next_poll_us = 0;
 }
@@ -32,14 +32,14 @@ void balance_member_changed(struct balance *b)
 static bool is_service_stable(const struct catalog *c, const struct service *s)
 {
     struct placement *p;
-    uint32_t wanted = service_wanted(c, s);
+    uint32_t wanted = service_wanted_count(c, s);
 
-    if (!service_active(c, s) || s->job)
+    if (!service_is_active(c, s) || s->job)
         return true;
     wanted -= service_count_done(s, /* succeeded= */ false);
-    if (service_serving(c, s) < wanted || service_running(c, s) != wanted)
+    if (service_count_serving(c, s) < wanted || service_count_running(c, s) != wanted)
         return false;
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         if (placement_is_moving(p))
             return false;
@@ -51,7 +51,7 @@ static bool is_cluster_stable(const struct place *place, const struct context *c
 {
     struct service *s;
 
-    if (place->lost.hosts_n > 0 || members_feature(c->catalog.members) < MOVING_LEVEL)
+    if (place->lost.hosts_n > 0 || members_feature_level(c->catalog.members) < MOVING_LEVEL)
         return false;
     SERVICES_FOREACH(s, &c->catalog)
     {
@@ -81,9 +81,9 @@ static bool any_started_recently(const struct catalog *c, int64_t now_ms)
 
 static bool may_move(const struct catalog *c, const struct service *s)
 {
-    const struct service_spec *spec = service_active(c, s) ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = service_is_active(c, s) ? service_spec(c, s) : NULL;
 
-    return spec && !s->job && !service_every_host(s) && spec->strategy == STRATEGY_SPREAD &&
+    return spec && !s->job && !service_is_per_host(s) && spec->strategy == STRATEGY_SPREAD &&
            !hold_is_stateful(spec);
 }
 
@@ -106,8 +106,8 @@ static void find_best_move(struct context *c, struct tally *tally, struct servic
     bool one_per_host = choice_is_one_per_host(spec);
     struct placement *p;
 
-    tally_service(tally, &c->catalog, s);
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    tally_select_service(tally, &c->catalog, s);
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         const struct tally_host *from = NULL;
 
@@ -115,15 +115,15 @@ static void find_best_move(struct context *c, struct tally *tally, struct servic
             from = ulid_equal(&tally->hosts[k].node, &p->row.node) ? &tally->hosts[k] : NULL;
         for (size_t k = 0; k < tally->count && from; k++) {
             const struct tally_host *to = &tally->hosts[k];
-            uint32_t worth = move_gain(from, to);
+            uint32_t gain = move_gain(from, to);
 
-            if (worth <= best->gain || !tally_fits(to, spec) || tally_overcommits(to, spec) ||
+            if (gain <= best->gain || !tally_fits(to, spec) || tally_overcommits(to, spec) ||
                 to->preferences < from->preferences || (one_per_host && to->service_count > 0) ||
                 drains_has(&c->drains, &to->node) ||
                 quarantines_has(&c->quarantines, &to->node, now_ms))
                 continue;
             *best = (struct candidate_move){
-                .service = s, .slot = p->slot, .placement = p, .to = to->node, .gain = worth};
+                .service = s, .slot = p->slot, .placement = p, .to = to->node, .gain = gain};
         }
     }
 }
@@ -165,7 +165,8 @@ static void complete_request(struct balance *b, struct context *c, struct turn *
     (void)context_delete(c, t, TABLE_ID_CLUSTER, bytes_str(BALANCE_ROW), /* major= */ 0);
 }
 
-kith_time balance_settle(struct place *place, struct balance *b, struct context *c, struct turn *t)
+kith_time balance_reconcile(struct place *place, struct balance *b, struct context *c,
+                            struct turn *t)
 {
     bool requested = b->requested_ms > b->done_ms;
 
@@ -173,7 +174,7 @@ kith_time balance_settle(struct place *place, struct balance *b, struct context 
         return KITH_NEVER;
     if (t->now_us < b->next_poll_us)
         return b->next_poll_us;
-    if (!place_coordinates(&c->catalog, &(struct ulid){0})) {
+    if (!coordinator_is_self(&c->catalog, &(struct ulid){0})) {
         b->next_poll_us = KITH_NEVER;
         return KITH_NEVER;
     }

@@ -14,7 +14,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/state/turn.h"
 
-#define MOVING_LEVEL 2 /* the members_feature() level that supports moves */
+#define MOVING_LEVEL 2 /* the members_feature_level() level that supports moves */
 
 #define BALANCE_QUIET (5 * KITH_MIN)
 #define BALANCE_EVERY (20 * KITH_MIN)
@@ -37,9 +37,9 @@ struct balance {                          /* valid when zeroed */
 /* Requests an immediate rebalance. */
 void balance_request_now(struct balance *b, int64_t requested_ms);
 /* Call on any membership change, which may make this host the rebalancer. */
-void balance_member_changed(struct balance *b);
+void balance_on_member(struct balance *b);
 /* Moves one instance if a move is due. Returns the next deadline. */
-kith_time balance_settle(struct place *place, struct balance *balance, struct context *c,
-                         struct turn *t);
+kith_time balance_reconcile(struct place *place, struct balance *balance, struct context *c,
+                            struct turn *t);
 
 #endif

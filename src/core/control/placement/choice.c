@@ -26,7 +26,7 @@ struct rules {
     const struct service_spec *spec;
     bool one_per_host;
     bool running; /* an instance of the slot is running somewhere */
-    struct avoided avoided;
+    struct slot_avoids avoided;
     struct bytes image; /* the image reference; set only for the failover of a container */
 };
 
@@ -36,7 +36,7 @@ static bool is_slot_running(const struct catalog *c, const struct vacancy *v,
                             const struct ulid *node)
 {
     const struct sorted_list *all = service_instances(v->service);
-    struct sorted_list_pos at = instances_of_slot(all, &v->slot);
+    struct sorted_list_pos at = instances_seek_slot(all, &v->slot);
     const struct instance *i;
 
     while ((i = sorted_list_at(all, at)) != NULL && instance_is_in_slot(i, &v->slot)) {
@@ -78,7 +78,7 @@ static bool has_other_instance(const struct rules *r, const struct tally_host *h
 /* A cheap prefilter for is_avoided(): most slots avoid few hosts or none. */
 static bool may_be_avoided(const struct rules *r, const struct tally_host *h)
 {
-    const struct avoided *a = &r->avoided;
+    const struct slot_avoids *a = &r->avoided;
 
     for (uint32_t k = 0; k < a->count && a->count <= AVOIDED_MAX; k++) {
         if (ulid_equal(&a->items[k]->node, &h->node))
@@ -113,7 +113,7 @@ static enum choice evaluate_host(const struct rules *r, const struct tally_host 
     if (stalled_nodes_has(&r->context->catalog.stalled, r->context->catalog.members, &h->node))
         return CHOICE_STALLED;
     if (may_be_avoided(r, h) && is_avoided(&r->place->avoids, &v->service->id, &v->slot, &h->node,
-                                           r->turn->now_us, &r->place->at_us))
+                                           r->turn->now_us, &r->place->recheck_us))
         return CHOICE_AVOIDED;
     return CHOICE_FITS;
 }
@@ -127,14 +127,15 @@ enum choice choice_evaluate(struct place *place, const struct context *c, const 
     return evaluate_host(&rules, h);
 }
 
-bool choice_is_renewal(const struct catalog *c, const struct vacancy *v)
+bool choice_is_start_first(const struct catalog *c, const struct vacancy *v)
 {
     const struct instance *i = v->previous ? catalog_placed_instance(c, v->previous) : NULL;
 
     return i && i->renews && instance_is_running(c, i);
 }
 
-/* Like tally_order(), but quarantined hosts always come last. In a failover, having the image outweighs load. */
+/* Like tally_compare_hosts(), but quarantined hosts always come last. In a failover, having the image outweighs
+ * load. */
 static int compare_hosts(const struct rules *r, const struct tally_host *a,
                          const struct tally_host *b)
 {
@@ -153,7 +154,7 @@ static int compare_hosts(const struct rules *r, const struct tally_host *a,
         if (a_has != image_rows_has(r->turn->state, &b->node, r->image))
             return a_has ? -1 : 1;
     }
-    return tally_order(r->spec, a, b);
+    return tally_compare_hosts(r->spec, a, b);
 }
 
 /* An explicit move overrides the backoff. If an instance of the slot is still stopping on the target, the new one
@@ -163,17 +164,17 @@ static bool is_valid_move_target(enum choice verdict)
     return verdict == CHOICE_FITS || verdict == CHOICE_AVOIDED || verdict == CHOICE_ALREADY_RUNNING;
 }
 
-const struct tally_host *choice_best(struct place *place, const struct context *c,
-                                     const struct turn *t, const struct vacancy *v,
-                                     const struct tally *tally, uint32_t *ret_fitting)
+const struct tally_host *choice_find_best(struct place *place, const struct context *c,
+                                          const struct turn *t, const struct vacancy *v,
+                                          const struct tally *tally, uint32_t *ret_fitting)
 {
     const struct tally_host *best = NULL;
     struct ulid holder, to = v->previous ? v->previous->row.to : (struct ulid){0};
-    bool bound = hold_bound_host(&c->catalog, &place->lost, t, v->service, v->previous, &holder,
-                                 &place->at_us);
+    bool bound = hold_find_bound_host(&c->catalog, &place->lost, t, v->service, v->previous,
+                                      &holder, &place->recheck_us);
 
     struct rules rules = rules_of(place, c, t, v, bound ? &holder : NULL);
-    bool renews = choice_is_renewal(&c->catalog, v);
+    bool renews = choice_is_start_first(&c->catalog, v);
     uint64_t best_score = 0; /* 0 until computed */
 
     if (rules.spec->container.image.len && v->previous && !ulid_is_zero(&v->previous->row.node) &&

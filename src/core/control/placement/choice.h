@@ -33,10 +33,10 @@ enum choice choice_evaluate(struct place *place, const struct context *c, const 
                             const struct vacancy *v, const struct tally_host *h,
                             const struct ulid *holder);
 /* Returns the best eligible host, or NULL. *ret_fitting counts the eligible hosts that were examined. */
-const struct tally_host *choice_best(struct place *place, const struct context *c,
-                                     const struct turn *t, const struct vacancy *v,
-                                     const struct tally *tally, uint32_t *ret_fitting);
+const struct tally_host *choice_find_best(struct place *place, const struct context *c,
+                                          const struct turn *t, const struct vacancy *v,
+                                          const struct tally *tally, uint32_t *ret_fitting);
 /* Whether the slot's current instance keeps running until its replacement is healthy. */
-bool choice_is_renewal(const struct catalog *c, const struct vacancy *v);
+bool choice_is_start_first(const struct catalog *c, const struct vacancy *v);
 
 #endif

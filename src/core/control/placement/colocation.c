@@ -44,14 +44,14 @@ static bool count_on_host(const struct tally *t, const struct ulid *node)
 static bool is_terminated(const struct instance *i)
 {
     return i && (i->state == INSTANCE_STATE_REFUSED || i->state == INSTANCE_STATE_FAILED ||
-                 instance_done(i));
+                 instance_is_done(i));
 }
 
 /* Counts the slot on the host that has its data, since it will restart there. */
-static bool count_data_host(const struct affinity_pass *n, const struct service *other,
+static bool count_data_host(const struct affinity_pass *pass, const struct service *other,
                             const struct placement *p)
 {
-    const struct catalog *c = n->view.catalog;
+    const struct catalog *c = pass->view.catalog;
     uint32_t count = other->job         ? 1
                      : other->has_count ? other->count.count
                                         : other->spec_count.count;
@@ -61,41 +61,43 @@ static bool count_data_host(const struct affinity_pass *n, const struct service 
         return false;
     struct data_location data = hold_locate(c, p);
 
-    return count_on_host(n->tally, &data.node);
+    return count_on_host(pass->tally, &data.node);
 }
 
 /* Counts one slot of the other service. For affinity, its host must have accepted the instance; for anti-affinity, a
  * planned location is enough. Returns true if there is no need to wait for this slot to be placed. */
-static bool count_slot(const struct affinity_pass *n, const struct service *other,
+static bool count_slot(const struct affinity_pass *pass, const struct service *other,
                        const struct placement *p, bool attracts)
 {
-    const struct catalog *c = n->view.catalog;
+    const struct catalog *c = pass->view.catalog;
     const struct instance *i = catalog_placed_instance(c, p);
-    bool wanted = other->job ? service_active(c, other) : service_wants_slot(c, other, &p->slot);
+    bool wanted = other->job ? service_is_active(c, other) : service_wants_slot(c, other, &p->slot);
     bool counted =
-        wanted && !is_terminated(i) && (i || !attracts) && count_on_host(n->tally, &p->row.node);
+        wanted && !is_terminated(i) && (i || !attracts) && count_on_host(pass->tally, &p->row.node);
 
     if (!attracts && !counted)
-        (void)count_data_host(n, other, p);
+        (void)count_data_host(pass, other, p);
     if (!attracts && wanted && placement_is_moving(p))
-        (void)count_on_host(n->tally, &p->row.to);
+        (void)count_on_host(pass->tally, &p->row.to);
     return counted || (wanted && is_terminated(i));
 }
 
-static bool is_placed_first(const struct affinity_pass *n, const struct service *other)
+static bool is_placed_first(const struct affinity_pass *pass, const struct service *other)
 {
-    const struct catalog *c = n->view.catalog;
-    uint64_t rank = affinity_rank(&n->view, service_spec(c, other), service_wanted(c, other));
+    const struct catalog *c = pass->view.catalog;
+    uint64_t rank =
+        affinity_rank(&pass->view, service_spec(c, other), service_wanted_count(c, other));
 
-    return rank != n->rank ? rank < n->rank : ulid_compare(&other->id, &n->service->id) < 0;
+    return rank != pass->rank ? rank < pass->rank
+                              : ulid_compare(&other->id, &pass->service->id) < 0;
 }
 
 /* Sets `other_count` of each host to the number of slots that service `name` has there. */
-static void locate_service(const struct affinity_pass *n, struct bytes name, bool attracts)
+static void locate_service(const struct affinity_pass *pass, struct bytes name, bool attracts)
 {
-    const struct catalog *c = n->view.catalog;
+    const struct catalog *c = pass->view.catalog;
     const struct service *other = catalog_find(c, name);
-    struct tally *t = n->tally;
+    struct tally *t = pass->tally;
     struct placement *p;
     uint32_t settled = 0;
 
@@ -107,9 +109,9 @@ static void locate_service(const struct affinity_pass *n, struct bytes name, boo
     }
     if (!other || !service_exists(c, other))
         return;
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(other))
-    settled += count_slot(n, other, p, attracts);
-    if (settled < service_wanted(c, other) && is_placed_first(n, other))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(other))
+    settled += count_slot(pass, other, p, attracts);
+    if (settled < service_wanted_count(c, other) && is_placed_first(pass, other))
         t->awaits_other = true;
 }
 
@@ -120,20 +122,20 @@ static bool is_attracting(enum affinity_kind kind)
     return kind == AFFINITY_KIND_WITH || kind == AFFINITY_KIND_NEAR;
 }
 
-static void apply_soft_rule(const struct affinity_pass *n, enum affinity_kind kind,
+static void apply_soft_rule(const struct affinity_pass *pass, enum affinity_kind kind,
                             struct bytes other)
 {
-    locate_service(n, other, is_attracting(kind));
-    for (size_t k = 0; k < n->tally->count; k++)
-        n->tally->hosts[k].preferences +=
-            (n->tally->hosts[k].other_count > 0) == is_attracting(kind);
+    locate_service(pass, other, is_attracting(kind));
+    for (size_t k = 0; k < pass->tally->count; k++)
+        pass->tally->hosts[k].preferences +=
+            (pass->tally->hosts[k].other_count > 0) == is_attracting(kind);
 }
 
-static void apply_hard_rule(const struct affinity_pass *n, struct affinity_exclusion rule)
+static void apply_hard_rule(const struct affinity_pass *pass, struct affinity_exclusion rule)
 {
-    locate_service(n, rule.other, is_attracting(rule.kind));
-    for (size_t k = 0; k < n->tally->count; k++) {
-        struct tally_host *h = &n->tally->hosts[k];
+    locate_service(pass, rule.other, is_attracting(rule.kind));
+    for (size_t k = 0; k < pass->tally->count; k++) {
+        struct tally_host *h = &pass->tally->hosts[k];
 
         if ((h->other_count > 0) != is_attracting(rule.kind) && !h->conflict.other.len)
             h->conflict = rule;
@@ -147,45 +149,47 @@ static bool is_hard_rule(enum affinity_kind kind)
 }
 
 /* `follower` must run with this service, so prefer hosts that also suit the follower. */
-static void prefer_follower_hosts(const struct affinity_pass *n,
+static void prefer_follower_hosts(const struct affinity_pass *pass,
                                   const struct service_spec *follower)
 {
-    const struct catalog *c = n->view.catalog;
-    struct service_spec both = {.resources = follower->resources};
+    const struct catalog *c = pass->view.catalog;
+    struct service_spec combined = {.resources = follower->resources};
 
     for (uint32_t k = 0; k < follower->affinity_n; k++) {
         const struct affinity_rule *rule = &follower->affinity[k];
 
-        if (is_hard_rule(rule->kind) && !references_same_service(c, rule->service, n->spec->name))
-            apply_soft_rule(n, rule->kind, rule->service);
+        if (is_hard_rule(rule->kind) &&
+            !references_same_service(c, rule->service, pass->spec->name))
+            apply_soft_rule(pass, rule->kind, rule->service);
     }
-    both.resources.cpu_millis += n->spec->resources.cpu_millis;
-    both.resources.memory_bytes += n->spec->resources.memory_bytes;
-    locate_service(n, follower->name, /* attracts= */ true);
-    for (size_t k = 0; k < n->tally->count; k++) {
-        struct tally_host *h = &n->tally->hosts[k];
+    combined.resources.cpu_millis += pass->spec->resources.cpu_millis;
+    combined.resources.memory_bytes += pass->spec->resources.memory_bytes;
+    locate_service(pass, follower->name, /* attracts= */ true);
+    for (size_t k = 0; k < pass->tally->count; k++) {
+        struct tally_host *h = &pass->tally->hosts[k];
         const struct member *m = members_get(c->members, &h->node);
 
         h->preferences += h->other_count > 0;
         h->preferences += m && tags_allow(m, follower) &&
-                          (h->other_count || !tally_overcommits(h, &both)) &&
+                          (h->other_count || !tally_overcommits(h, &combined)) &&
                           (h->capacity.devices || !follower->resources.devices);
     }
 }
 
-static void apply_reverse_rules(const struct affinity_pass *n, const struct service_spec *other)
+static void apply_reverse_rules(const struct affinity_pass *pass, const struct service_spec *other)
 {
     for (uint32_t k = 0; other && k < other->affinity_n; k++) {
         enum affinity_kind kind = other->affinity[k].kind;
 
-        if (!references_same_service(n->view.catalog, other->affinity[k].service, n->spec->name))
+        if (!references_same_service(pass->view.catalog, other->affinity[k].service,
+                                     pass->spec->name))
             continue;
         if (kind == AFFINITY_KIND_WITH)
-            prefer_follower_hosts(n, other);
+            prefer_follower_hosts(pass, other);
         else if (kind == AFFINITY_KIND_NOT_WITH)
-            apply_hard_rule(n, (struct affinity_exclusion){.other = other->name, .kind = kind});
+            apply_hard_rule(pass, (struct affinity_exclusion){.other = other->name, .kind = kind});
         else
-            apply_soft_rule(n, kind, other->name);
+            apply_soft_rule(pass, kind, other->name);
     }
 }
 
@@ -198,28 +202,28 @@ static bool is_applied(const struct affinity_view *v, const struct service *s)
     return false;
 }
 
-void colocation_count(struct tally *t, const struct catalog *c, const struct service *s)
+void colocation_apply_rules(struct tally *t, const struct catalog *c, const struct service *s)
 {
-    struct affinity_pass n = {t, {c, t->applied, t->applied_n}, s, service_spec(c, s), 0};
-    struct affinity_referrers namers = {.name = s->row.name};
+    struct affinity_pass pass = {t, {c, t->applied, t->applied_n}, s, service_spec(c, s), 0};
+    struct affinity_referrers referrers = {.name = s->row.name};
     const struct service *other;
 
-    n.rank = affinity_rank(&n.view, n.spec, service_wanted(c, s));
-    for (uint32_t k = 0; k < n.spec->affinity_n; k++) {
-        const struct affinity_rule *rule = &n.spec->affinity[k];
+    pass.rank = affinity_rank(&pass.view, pass.spec, service_wanted_count(c, s));
+    for (uint32_t k = 0; k < pass.spec->affinity_n; k++) {
+        const struct affinity_rule *rule = &pass.spec->affinity[k];
 
         if (is_hard_rule(rule->kind))
-            apply_hard_rule(&n, (struct affinity_exclusion){
-                                    .other = rule->service, .kind = rule->kind, .own = true});
+            apply_hard_rule(&pass, (struct affinity_exclusion){
+                                       .other = rule->service, .kind = rule->kind, .own = true});
         else
-            apply_soft_rule(&n, rule->kind, rule->service);
+            apply_soft_rule(&pass, rule->kind, rule->service);
     }
-    while ((other = affinity_next_referrer(c, &namers)) != NULL) {
-        if (!is_applied(&n.view, other))
-            apply_reverse_rules(&n, service_spec(c, other));
+    while ((other = affinity_next_referrer(c, &referrers)) != NULL) {
+        if (!is_applied(&pass.view, other))
+            apply_reverse_rules(&pass, service_spec(c, other));
     }
     for (uint32_t k = 0; k < t->applied_n; k++)
-        apply_reverse_rules(&n, &t->applied[k]);
+        apply_reverse_rules(&pass, &t->applied[k]);
 }
 
 /* ---- messages ---- */

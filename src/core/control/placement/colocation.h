@@ -11,9 +11,9 @@
  */
 #include "core/control/placement/rank.h"
 
-/* Called by tally_service(). Sets `conflict` and `blockers` of each host, adds to its `preferences`, and sets
+/* Called by tally_select_service(). Sets `conflict` and `blockers` of each host, adds to its `preferences`, and sets
  * t->awaits_other. */
-void colocation_count(struct tally *t, const struct catalog *c, const struct service *s);
+void colocation_apply_rules(struct tally *t, const struct catalog *c, const struct service *s);
 
 /* For dry runs: assumes that an instance of `spec` is on `node`. Borrows `spec`. */
 void colocation_assume(struct tally *t, const struct service_spec *spec, const struct ulid *node);

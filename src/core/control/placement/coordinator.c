@@ -8,7 +8,7 @@ static bool is_declared_dead(const struct catalog *c)
 {
     const struct member *self = members_get(c->members, &c->self);
 
-    return self && self->state == MEMBER_STATE_DEAD && members_alive(c->members) > 0;
+    return self && self->state == MEMBER_STATE_DEAD && members_alive_count(c->members) > 0;
 }
 
 /* Whether the node may be a coordinator. */
@@ -44,8 +44,8 @@ static void consider_candidate(struct election *e, const struct member *m, uint6
     *ret = m->id;
 }
 
-bool place_next_coordinator(const struct catalog *c, const struct ulid *service,
-                            const struct ulid *lost, uint32_t lost_n, struct ulid *ret)
+bool coordinator_find_next(const struct catalog *c, const struct ulid *service,
+                           const struct ulid *lost, uint32_t lost_n, struct ulid *ret)
 {
     struct election e = {0};
 
@@ -56,9 +56,9 @@ bool place_next_coordinator(const struct catalog *c, const struct ulid *service,
     return e.found;
 }
 
-bool place_coordinator(const struct catalog *c, const struct ulid *service, struct ulid *ret)
+bool coordinator_find(const struct catalog *c, const struct ulid *service, struct ulid *ret)
 {
-    return place_next_coordinator(c, service, /* lost= */ NULL, /* lost_n= */ 0, ret);
+    return coordinator_find_next(c, service, /* lost= */ NULL, /* lost_n= */ 0, ret);
 }
 
 /* Memoized score_of(). Casting away const is safe because the cache has no observable effect. */
@@ -74,12 +74,12 @@ static uint64_t score_of_voter(const struct catalog *c, uint32_t i, const struct
     return cached->score;
 }
 
-bool place_voter(const struct catalog *c, const struct ulid *service, struct ulid *ret)
+bool coordinator_find_voter(const struct catalog *c, const struct ulid *service, struct ulid *ret)
 {
     struct election e = {0};
 
     if (!c->voters.stamp)
-        return place_coordinator(c, service, ret);
+        return coordinator_find(c, service, ret);
     for (uint32_t i = 0; i < c->voters.n; i++) {
         const struct member *m = members_get(c->members, &c->voters.list[i].node);
 
@@ -92,7 +92,7 @@ bool place_voter(const struct catalog *c, const struct ulid *service, struct uli
     return e.found;
 }
 
-bool place_coordinates(const struct catalog *c, const struct ulid *service)
+bool coordinator_is_self(const struct catalog *c, const struct ulid *service)
 {
     const struct member *self = members_get(c->members, &c->self);
 

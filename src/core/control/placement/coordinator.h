@@ -10,14 +10,14 @@
 #include "core/control/catalog/catalog.h"
 
 /* Finds the service's coordinator. Returns false if no host is eligible. */
-bool place_coordinator(const struct catalog *c, const struct ulid *service, struct ulid *ret);
+bool coordinator_find(const struct catalog *c, const struct ulid *service, struct ulid *ret);
 /* Finds the host that would be coordinator if the `lost` hosts failed. */
-bool place_next_coordinator(const struct catalog *c, const struct ulid *service,
-                            const struct ulid *lost, uint32_t lost_n, struct ulid *ret);
-/* Like place_coordinator(), but considers only voters (catalog/voters.h). */
-bool place_voter(const struct catalog *c, const struct ulid *service, struct ulid *ret);
-/* Whether this host is the coordinator. Faster than place_coordinator(), because it stops at the first member that
+bool coordinator_find_next(const struct catalog *c, const struct ulid *service,
+                           const struct ulid *lost, uint32_t lost_n, struct ulid *ret);
+/* Like coordinator_find(), but considers only voters (catalog/voters.h). */
+bool coordinator_find_voter(const struct catalog *c, const struct ulid *service, struct ulid *ret);
+/* Whether this host is the coordinator. Faster than coordinator_find(), because it stops at the first member that
  * outranks this host. */
-bool place_coordinates(const struct catalog *c, const struct ulid *service);
+bool coordinator_is_self(const struct catalog *c, const struct ulid *service);
 
 #endif

@@ -26,12 +26,12 @@ static const struct volume_use *find_uses(const struct catalog *c, struct arena 
     bool any_lost = has_lost_volume(c);
     const struct service *s;
 
-    if (!any_lost && !c->copied)
+    if (!any_lost && !c->with_copies_n)
         return uses;
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec =
-            (any_lost || s->copied) && service_exists(c, s) ? service_spec(c, s) : NULL;
+            (any_lost || s->has_copies) && service_exists(c, s) ? service_spec(c, s) : NULL;
 
         if (!spec)
             continue;
@@ -62,7 +62,7 @@ static struct volume_risk assess_volume(const struct catalog *c, const struct tu
 {
     struct volume_risk risk = {.volume = v,
                                .unavailable = use.mounted && !node_is_alive(c, &v->home),
-                               .copied =
+                               .replicated =
                                    use.copies || (volume_is_pooled(v) && v->pool.policy.count)};
     struct volume_info info = {.host = node_name(c, &v->home)};
     struct ulid best;
@@ -75,13 +75,13 @@ static struct volume_risk assess_volume(const struct catalog *c, const struct tu
             mem, "its host " BYTES_FMT " is down; " BYTES_FMT,
             BYTES_ARG(node_display_name(c, &v->home)),
             BYTES_ARG(info.problem.len ? info.problem : bytes_str("it has no standby copies"))));
-    risk.has_copy = volume_is_pooled(v) && copy_status_best(c, t, v, &best);
+    risk.has_copy = volume_is_pooled(v) && copy_status_find_best(c, t, v, &best);
     risk.copy_age_ms = risk.has_copy ? copy_age_on_host(t, v, &best, mem) : 0;
     return risk;
 }
 
-uint32_t data_risks_volumes(const struct volume_risk **ret, const struct catalog *c,
-                            const struct turn *t, struct arena *mem)
+uint32_t data_risks_list_volumes(const struct volume_risk **ret, const struct catalog *c,
+                                 const struct turn *t, struct arena *mem)
 {
     struct volume_risk *risks = arena_array(mem, c->volumes.count + 1, sizeof(*risks));
     const struct volume_use *uses = find_uses(c, mem);
@@ -89,20 +89,20 @@ uint32_t data_risks_volumes(const struct volume_risk **ret, const struct catalog
 
     for (uint32_t k = 0; k < c->volumes.count; k++) {
         risks[n] = assess_volume(c, t, &c->volumes.items[k], uses[k], mem);
-        n += risks[n].copied || risks[n].unavailable;
+        n += risks[n].replicated || risks[n].unavailable;
     }
     *ret = risks;
     return n;
 }
 
-struct backup_risk data_risks_backup(const struct catalog *c, const struct turn *t,
-                                     const struct service *s)
+struct backup_risk data_risks_assess_backup(const struct catalog *c, const struct turn *t,
+                                            const struct service *s)
 {
     const struct backup_scope *scopes;
     struct backup_risk risk = {0};
     struct arena mem = {0};
 
-    for (uint32_t k = 0, n = backup_scopes(&scopes, c, s, &mem); k < n; k++) {
+    for (uint32_t k = 0, n = backup_list_scopes(&scopes, c, s, &mem); k < n; k++) {
         struct backup_status_row status = backup_status_of(t->state, &s->id, &scopes[k].slot, &mem);
         uint64_t own_ms = backup_age_ms(s, &status, t->wall_us / KITH_MS);
 
@@ -133,9 +133,10 @@ static bool keeps_majority(const struct catalog *c, const struct ulid *lost, uin
     return quorum_has_majority(votes);
 }
 
-struct failover_prediction data_risks_failover(const struct catalog *c, const struct turn *t,
-                                               const struct volume *v, const struct ulid *lost,
-                                               uint32_t lost_n, struct arena *mem)
+struct failover_prediction data_risks_predict_failover(const struct catalog *c,
+                                                       const struct turn *t, const struct volume *v,
+                                                       const struct ulid *lost, uint32_t lost_n,
+                                                       struct arena *mem)
 {
     struct ulid *survivors = arena_array(mem, v->pool.standbys_n + 1, sizeof(*survivors));
     struct failover_prediction prediction = {.obstacle = "it has no standby copies"};
@@ -149,10 +150,10 @@ struct failover_prediction data_risks_failover(const struct catalog *c, const st
         if (!is_among(&v->pool.standbys[k], lost, lost_n))
             survivors[after.pool.standbys_n++] = v->pool.standbys[k];
     }
-    prediction.obstacle = copy_status_obstacle(c, t, &after, &prediction.standby, mem);
+    prediction.obstacle = copy_status_find_obstacle(c, t, &after, &prediction.standby, mem);
     if (!prediction.obstacle && !keeps_majority(c, lost, lost_n))
         prediction.obstacle = "no majority of the voters would be left";
-    prediction.has_copy = copy_status_best(c, t, &after, &prediction.standby);
+    prediction.has_copy = copy_status_find_best(c, t, &after, &prediction.standby);
     prediction.age_ms = prediction.has_copy ? copy_age_on_host(t, v, &prediction.standby, mem) : 0;
     return prediction;
 }

@@ -9,14 +9,14 @@ struct volume_risk {
     bool unavailable;     /* a service mounts it, and its host is down */
     bool degraded;        /* available, but a standby copy is missing or behind */
     struct bytes why;     /* the reason for `unavailable` or `degraded` */
-    bool copied;          /* standby copies exist or are configured */
+    bool replicated;      /* standby copies exist or are configured */
     bool has_copy;        /* a live standby could take over */
     uint64_t copy_age_ms; /* age of that standby's copy */
 };
 
 /* Lists the volumes that are `replicated` or `unavailable`, in `mem`. Returns the count. */
-uint32_t data_risks_volumes(const struct volume_risk **ret, const struct catalog *c,
-                            const struct turn *t, struct arena *mem);
+uint32_t data_risks_list_volumes(const struct volume_risk **ret, const struct catalog *c,
+                                 const struct turn *t, struct arena *mem);
 
 struct backup_risk { /* the worst case over a service's slots */
     uint64_t age_ms; /* as backup_age_ms() */
@@ -25,8 +25,8 @@ struct backup_risk { /* the worst case over a service's slots */
 };
 
 /* Requires service_exists() and a specification with `backup`. */
-struct backup_risk data_risks_backup(const struct catalog *c, const struct turn *t,
-                                     const struct service *s);
+struct backup_risk data_risks_assess_backup(const struct catalog *c, const struct turn *t,
+                                            const struct service *s);
 
 struct failover_prediction {
     bool has_copy; /* a surviving standby has a copy; `standby` and `age_ms` describe it */
@@ -36,8 +36,9 @@ struct failover_prediction {
 };
 
 /* Predicts the failover if the volume's host and the `lost` hosts failed now. Allocates in `mem`. */
-struct failover_prediction data_risks_failover(const struct catalog *c, const struct turn *t,
-                                               const struct volume *v, const struct ulid *lost,
-                                               uint32_t lost_n, struct arena *mem);
+struct failover_prediction data_risks_predict_failover(const struct catalog *c,
+                                                       const struct turn *t, const struct volume *v,
+                                                       const struct ulid *lost, uint32_t lost_n,
+                                                       struct arena *mem);
 
 #endif

@@ -20,10 +20,11 @@ static uint64_t kind_of(struct device_kinds *kinds, const struct resources *capa
     return UINT64_C(1) << (kinds->n - 1);
 }
 
-struct leftover devices_of(struct device_kinds *kinds, const struct resources *capacity)
+struct free_resources devices_from_capacity(struct device_kinds *kinds,
+                                            const struct resources *capacity)
 {
     uint32_t units = capacity->devices / DEVICE_WHOLE;
-    struct leftover ret = {
+    struct free_resources ret = {
         .cpu_millis = capacity->cpu_millis ? capacity->cpu_millis : UINT64_MAX / 2,
         .memory_bytes = capacity->memory_bytes ? capacity->memory_bytes : UINT64_MAX / 2,
         .units_n = (uint8_t)(units < FRAGMENT_UNITS_MAX ? units : FRAGMENT_UNITS_MAX),
@@ -45,7 +46,8 @@ static bool is_model_allowed(const struct resources *wants, struct bytes model)
     return ret;
 }
 
-struct device_demand devices_wanted(const struct device_kinds *kinds, const struct resources *wants)
+struct device_demand devices_make_demand(const struct device_kinds *kinds,
+                                         const struct resources *wants)
 {
     struct device_demand ret = {.cpu_millis = wants->cpu_millis,
                                 .memory_bytes = wants->memory_bytes,
@@ -61,19 +63,19 @@ struct device_demand devices_wanted(const struct device_kinds *kinds, const stru
     return ret;
 }
 
-uint32_t devices_choose(const struct leftover *left, const struct device_demand *want)
+uint32_t devices_choose(const struct free_resources *left, const struct device_demand *want)
 {
     static const struct demand_mix none;
-    struct leftover copy = *left;
+    struct free_resources copy = *left;
     struct device_demand devices = {.devices = want->devices, .models = want->models};
     uint32_t units = 0;
 
-    if (want->devices && leftover_fits(&copy, &devices))
+    if (want->devices && fragment_demand_fits(&copy, &devices))
         (void)fragment_reserve(&copy, &devices, &none, &units);
     return units;
 }
 
-void devices_reserve(struct leftover *left, const struct device_demand *want, uint32_t units)
+void devices_reserve(struct free_resources *left, const struct device_demand *want, uint32_t units)
 {
     uint32_t each = want->devices < DEVICE_WHOLE ? want->devices : DEVICE_WHOLE;
 
@@ -86,7 +88,7 @@ void devices_reserve(struct leftover *left, const struct device_demand *want, ui
     }
 }
 
-void devices_release(struct leftover *left, const struct device_demand *want)
+void devices_release(struct free_resources *left, const struct device_demand *want)
 {
     uint32_t each = want->devices < DEVICE_WHOLE ? want->devices : DEVICE_WHOLE;
     uint32_t n = (want->devices + DEVICE_WHOLE - 1) / DEVICE_WHOLE;

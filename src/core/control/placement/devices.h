@@ -17,16 +17,17 @@ struct device_kinds {                                /* valid when zeroed */
 };
 
 /* The free resources of an empty host. Adds its device kind to `kinds`. */
-struct leftover devices_of(struct device_kinds *kinds, const struct resources *capacity);
+struct free_resources devices_from_capacity(struct device_kinds *kinds,
+                                            const struct resources *capacity);
 /* Converts a service's resource request. A request for a device kind that no host has fits nowhere. */
-struct device_demand devices_wanted(const struct device_kinds *kinds,
-                                    const struct resources *wants);
+struct device_demand devices_make_demand(const struct device_kinds *kinds,
+                                         const struct resources *wants);
 
 /* Picks free devices for an instance. Returns them as a bit mask, or 0 if too few are free. */
-uint32_t devices_choose(const struct leftover *left, const struct device_demand *want);
-void devices_reserve(struct leftover *left, const struct device_demand *want, uint32_t units);
+uint32_t devices_choose(const struct free_resources *left, const struct device_demand *want);
+void devices_reserve(struct free_resources *left, const struct device_demand *want, uint32_t units);
 /* Undoes devices_reserve() when the mask of the reserved devices is no longer known. */
-void devices_release(struct leftover *left, const struct device_demand *want);
+void devices_release(struct free_resources *left, const struct device_demand *want);
 
 /* Prints, for example, "0.50 gpu" or "2 gpu". */
 void devices_print_amount(struct buf *out, struct bytes name, uint64_t devices);

@@ -26,13 +26,13 @@ void demand_mix_add(struct demand_mix *mix, const struct device_demand *demand, 
     mix->counts[rarest] = count;
 }
 
-static bool model_fits(const struct leftover *host, const struct device_demand *want)
+static bool model_fits(const struct free_resources *host, const struct device_demand *want)
 {
     return !want->models || (want->models & host->model);
 }
 
 /* Counts the devices that have at least `devices` thousandths free. */
-static uint32_t count_free_units(const struct leftover *host, uint32_t devices)
+static uint32_t count_free_units(const struct free_resources *host, uint32_t devices)
 {
     uint32_t n = 0;
 
@@ -41,7 +41,7 @@ static uint32_t count_free_units(const struct leftover *host, uint32_t devices)
     return n;
 }
 
-static bool devices_fit(const struct leftover *host, const struct device_demand *want)
+static bool devices_fit(const struct free_resources *host, const struct device_demand *want)
 {
     if (want->devices <= DEVICE_WHOLE)
         return !want->devices ||
@@ -50,7 +50,7 @@ static bool devices_fit(const struct leftover *host, const struct device_demand 
            count_free_units(host, DEVICE_WHOLE) >= want->devices / DEVICE_WHOLE;
 }
 
-bool leftover_fits(const struct leftover *host, const struct device_demand *want)
+bool fragment_demand_fits(const struct free_resources *host, const struct device_demand *want)
 {
     return host->cpu_millis >= want->cpu_millis && host->memory_bytes >= want->memory_bytes &&
            devices_fit(host, want);
@@ -64,7 +64,7 @@ struct device_summary {
     uint16_t partial[FRAGMENT_UNITS_MAX]; /* free thousandths of partly reserved devices */
 };
 
-static struct device_summary summarize_devices(const struct leftover *host)
+static struct device_summary summarize_devices(const struct free_resources *host)
 {
     struct device_summary ret = {0};
 
@@ -82,23 +82,23 @@ static struct device_summary summarize_devices(const struct leftover *host)
 }
 
 /* Thousandths that this kind cannot use. */
-static uint32_t count_unusable(const struct leftover *host, const struct device_summary *units,
-                               const struct device_demand *kind)
+static uint32_t count_unusable(const struct free_resources *host,
+                               const struct device_summary *units, const struct device_demand *kind)
 {
     bool fractional = kind->devices < DEVICE_WHOLE;
-    uint32_t lost = 0;
+    uint32_t unusable = 0;
 
     if (!kind->devices || host->cpu_millis < kind->cpu_millis || !model_fits(host, kind) ||
         (fractional ? units->largest < kind->devices : units->whole < kind->devices / DEVICE_WHOLE))
         return units->total;
     for (uint32_t k = 0; k < units->partial_n; k++) {
         if (!fractional || units->partial[k] < kind->devices)
-            lost += units->partial[k];
+            unusable += units->partial[k];
     }
-    return lost;
+    return unusable;
 }
 
-uint64_t fragment_of(const struct leftover *host, const struct demand_mix *mix)
+uint64_t fragment_measure(const struct free_resources *host, const struct demand_mix *mix)
 {
     struct device_summary units = summarize_devices(host);
     uint64_t sum = 0;
@@ -110,7 +110,7 @@ uint64_t fragment_of(const struct leftover *host, const struct demand_mix *mix)
     return sum;
 }
 
-static bool is_repeated(const struct leftover *host, uint32_t unit)
+static bool has_equal_predecessor(const struct free_resources *host, uint32_t unit)
 {
     for (uint32_t k = 0; k < unit; k++) {
         if (host->units[k] == host->units[unit])
@@ -120,33 +120,33 @@ static bool is_repeated(const struct leftover *host, uint32_t unit)
 }
 
 /* Reserves a fraction of the device that leaves the least fragmentation. */
-static uint64_t reserve_fraction(struct leftover *host, const struct device_demand *want,
+static uint64_t reserve_fraction(struct free_resources *host, const struct device_demand *want,
                                  const struct demand_mix *mix, uint32_t *ret_units)
 {
-    uint64_t least = 0;
+    uint64_t min_cost = 0;
     uint32_t best = FRAGMENT_UNITS_MAX;
 
     for (uint32_t k = 0; k < host->units_n; k++) {
-        if (host->units[k] < want->devices || is_repeated(host, k))
+        if (host->units[k] < want->devices || has_equal_predecessor(host, k))
             continue;
         host->units[k] = (uint16_t)(host->units[k] - want->devices);
-        uint64_t after = fragment_of(host, mix);
+        uint64_t after = fragment_measure(host, mix);
 
         host->units[k] = (uint16_t)(host->units[k] + want->devices);
         if (best < FRAGMENT_UNITS_MAX &&
-            (after > least || (after == least && host->units[k] >= host->units[best])))
+            (after > min_cost || (after == min_cost && host->units[k] >= host->units[best])))
             continue;
         best = k;
-        least = after;
+        min_cost = after;
     }
     if (best == FRAGMENT_UNITS_MAX) /* it does not fit */
-        return fragment_of(host, mix);
+        return fragment_measure(host, mix);
     host->units[best] = (uint16_t)(host->units[best] - want->devices);
     *ret_units = 1u << best;
-    return least;
+    return min_cost;
 }
 
-uint64_t fragment_reserve(struct leftover *host, const struct device_demand *want,
+uint64_t fragment_reserve(struct free_resources *host, const struct device_demand *want,
                           const struct demand_mix *mix, uint32_t *ret_units)
 {
     uint32_t whole = want->devices / DEVICE_WHOLE;
@@ -163,10 +163,10 @@ uint64_t fragment_reserve(struct leftover *host, const struct device_demand *wan
         *ret_units |= 1u << k;
         whole--;
     }
-    return fragment_of(host, mix);
+    return fragment_measure(host, mix);
 }
 
-void fragment_release(struct leftover *host, const struct device_demand *want, uint32_t units)
+void fragment_release(struct free_resources *host, const struct device_demand *want, uint32_t units)
 {
     uint32_t each = want->devices < DEVICE_WHOLE ? want->devices : DEVICE_WHOLE;
 

@@ -25,7 +25,7 @@ struct device_demand {
 };
 
 /* The free resources of a host. */
-struct leftover {
+struct free_resources {
     uint64_t cpu_millis, memory_bytes;
     uint16_t units[FRAGMENT_UNITS_MAX]; /* free thousandths of each device */
     uint8_t units_n;
@@ -43,18 +43,19 @@ struct demand_mix {
  * algorithm). */
 void demand_mix_add(struct demand_mix *mix, const struct device_demand *demand, uint32_t count);
 
-bool leftover_fits(const struct leftover *host, const struct device_demand *want);
+bool fragment_demand_fits(const struct free_resources *host, const struct device_demand *want);
 
 /* The host's fragmentation: the free thousandths of devices that each kind of demand cannot use, weighted by the
  * kind's count and summed. */
-uint64_t fragment_of(const struct leftover *host, const struct demand_mix *mix);
+uint64_t fragment_measure(const struct free_resources *host, const struct demand_mix *mix);
 
 /* Reserves `want`, which must fit, on the devices that minimize fragmentation. Stores their bit mask in *ret_units,
- * and returns the new fragment_of(). */
-uint64_t fragment_reserve(struct leftover *host, const struct device_demand *want,
+ * and returns the new fragment_measure(). */
+uint64_t fragment_reserve(struct free_resources *host, const struct device_demand *want,
                           const struct demand_mix *mix, uint32_t *ret_units);
 /* Undoes fragment_reserve(). */
-void fragment_release(struct leftover *host, const struct device_demand *want, uint32_t units);
+void fragment_release(struct free_resources *host, const struct device_demand *want,
+                      uint32_t units);
 
 /* The cost of changing a host's fragmentation from `before` to `after`; lower is better. The absolute fragmentation
  * has a small weight too, because growth alone would leave many hosts partly used. */

@@ -4,7 +4,7 @@
 
 bool hold_tracks_data(const struct service_spec *spec)
 {
-    return spec && (spec->data == DATA_KIND_STATE || spec_uses(spec, "data"));
+    return spec && (spec->data == DATA_KIND_STATE || spec_uses_variable(spec, "data"));
 }
 
 bool hold_is_stateful(const struct service_spec *spec)
@@ -12,7 +12,7 @@ bool hold_is_stateful(const struct service_spec *spec)
     return hold_tracks_data(spec) || spec_has_volumes(spec);
 }
 
-const struct mount_spec *hold_host_path(const struct service_spec *spec)
+const struct mount_spec *hold_find_host_path(const struct service_spec *spec)
 {
     for (uint32_t k = 0; spec && spec->data == DATA_KIND_STATE && k < spec->container.mounts_n;
          k++) {
@@ -23,7 +23,7 @@ const struct mount_spec *hold_host_path(const struct service_spec *spec)
     return NULL;
 }
 
-struct data_location hold_as_placed(const struct catalog *c, const struct placement *p)
+struct data_location hold_locate_placed(const struct catalog *c, const struct placement *p)
 {
     const struct instance *i = p ? catalog_placed_instance(c, p) : NULL;
     struct data_location ret = {0};
@@ -44,7 +44,7 @@ struct data_location hold_as_placed(const struct catalog *c, const struct placem
     return ret;
 }
 
-const struct volume *hold_volume(const struct catalog *c, const struct placement *p)
+const struct volume *hold_find_volume(const struct catalog *c, const struct placement *p)
 {
     const struct service *s = p && c->volumes.directories_n ? catalog_get(c, &p->service) : NULL;
     struct slot first = slot_ordinal(0);
@@ -56,9 +56,9 @@ const struct volume *hold_volume(const struct catalog *c, const struct placement
 
 struct data_location hold_locate(const struct catalog *c, const struct placement *p)
 {
-    const struct volume *v = hold_volume(c, p);
+    const struct volume *v = hold_find_volume(c, p);
 
-    return v ? (struct data_location){.node = v->home, .lineage = v->id} : hold_as_placed(c, p);
+    return v ? (struct data_location){.node = v->home, .lineage = v->id} : hold_locate_placed(c, p);
 }
 
 /* Whether the host has been lost for longer than the service waits for its data. */
@@ -103,16 +103,16 @@ static bool is_slot_bound(const struct catalog *c, const struct lost *lost, cons
            (node_is_alive(c, ret) || !has_data_wait_expired(lost, t, spec, ret, at_us));
 }
 
-bool hold_bound_host(const struct catalog *c, const struct lost *lost, const struct turn *t,
-                     const struct service *s, const struct placement *previous, struct ulid *ret,
-                     kith_time *at_us)
+bool hold_find_bound_host(const struct catalog *c, const struct lost *lost, const struct turn *t,
+                          const struct service *s, const struct placement *previous,
+                          struct ulid *ret, kith_time *at_us)
 {
     const struct service_spec *spec = service_spec(c, s);
 
-    if (spec && previous && !hold_volume(c, previous) &&
+    if (spec && previous && !hold_find_volume(c, previous) &&
         is_slot_bound(c, lost, t, spec, previous, ret, at_us))
         return true;
-    const struct volume *anchor = volumes_anchor(c, spec);
+    const struct volume *anchor = volumes_find_anchor(c, spec);
 
     if (anchor)
         *ret = anchor->home;
@@ -162,7 +162,7 @@ void hold_fill_placement(const struct catalog *c, const struct service *s,
     }
 }
 
-bool hold_has_moved_on(const struct placement *p, const struct instance *i)
+bool hold_has_data_moved(const struct placement *p, const struct instance *i)
 {
     if (!p || p->epoch < HOLD_HANDOVER_EPOCHS || ulid_equal(&p->row.instance, instance_id(i)))
         return false;
@@ -175,11 +175,11 @@ bool hold_has_moved_on(const struct placement *p, const struct instance *i)
     return moved;
 }
 
-static const struct placement *placement_named(const struct service *s, struct bytes slot)
+static const struct placement *find_placement_by_name(const struct service *s, struct bytes slot)
 {
     struct placement *p;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         struct buf text = {0};
 
@@ -197,7 +197,7 @@ bool hold_is_current(const struct catalog *c, const struct data_row *row, const 
                      const struct ulid *lineage)
 {
     const struct service *s = references_data_owner(c, row->service);
-    struct data_location current = hold_locate(c, s ? placement_named(s, row->slot) : NULL);
+    struct data_location current = hold_locate(c, s ? find_placement_by_name(s, row->slot) : NULL);
 
     return !row->aside && ulid_equal(&current.node, node) &&
            (ulid_is_zero(&current.lineage) || ulid_equal(&current.lineage, lineage));

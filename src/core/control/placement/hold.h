@@ -38,14 +38,14 @@ bool hold_is_stateful(const struct service_spec *spec);
 
 /* Returns a writable host path that a `data: state` service mounts, or NULL. Kith cannot move such state, so a drain
  * skips the service. */
-const struct mount_spec *hold_host_path(const struct service_spec *spec);
+const struct mount_spec *hold_find_host_path(const struct service_spec *spec);
 
 /* Locates the data of the placement's slot. Returns zeros if `p` is NULL. */
 struct data_location hold_locate(const struct catalog *c, const struct placement *p);
 /* Like hold_locate(), but uses only the placement and its instance, and ignores volumes. */
-struct data_location hold_as_placed(const struct catalog *c, const struct placement *p);
+struct data_location hold_locate_placed(const struct catalog *c, const struct placement *p);
 /* Returns the volume that serves as the slot's data directory, or NULL. */
-const struct volume *hold_volume(const struct catalog *c, const struct placement *p);
+const struct volume *hold_find_volume(const struct catalog *c, const struct placement *p);
 
 /* Whether `lineage` on `node` is the current data of the slot that `row` names. */
 bool hold_is_current(const struct catalog *c, const struct data_row *row, const struct ulid *node,
@@ -53,9 +53,9 @@ bool hold_is_current(const struct catalog *c, const struct data_row *row, const 
 
 /* Stores the host that the slot is bound to in *ret, or returns false if it is unbound. Lowers *at_us to when the
  * binding times out. */
-bool hold_bound_host(const struct catalog *c, const struct lost *lost, const struct turn *t,
-                     const struct service *s, const struct placement *previous, struct ulid *ret,
-                     kith_time *at_us);
+bool hold_find_bound_host(const struct catalog *c, const struct lost *lost, const struct turn *t,
+                          const struct service *s, const struct placement *previous,
+                          struct ulid *ret, kith_time *at_us);
 
 /* Fills in the data fields of a slot's next placement. row->node and row->instance must be set. */
 void hold_fill_placement(const struct catalog *c, const struct service *s,
@@ -63,6 +63,6 @@ void hold_fill_placement(const struct catalog *c, const struct service *s,
 
 /* Whether the instance's data has since moved to another host. If so, a row that shows the instance as running is
  * stale. */
-bool hold_has_moved_on(const struct placement *p, const struct instance *i);
+bool hold_has_data_moved(const struct placement *p, const struct instance *i);
 
 #endif

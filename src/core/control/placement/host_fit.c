@@ -80,7 +80,7 @@ void host_fit_explain(struct buf *out, const struct catalog *c, const struct ser
     bool one_per_host = choice_is_one_per_host(spec), all_occupied = true;
     bool all_barred = true, any_excluded = false, any_conflict = false, runs_image = false;
 
-    tally_service(tally, c, s);
+    tally_select_service(tally, c, s);
     for (size_t k = 0; k < tally->count; k++) {
         const struct tally_host *h = &tally->hosts[k];
         uint64_t host_cpu = free_amount(h->allocatable.cpu_millis, h->used.cpu_millis);
@@ -151,7 +151,7 @@ bool host_fit_exists(const struct catalog *c, const struct service *s, struct ta
 {
     size_t k = 0;
 
-    tally_service(tally, c, s);
+    tally_select_service(tally, c, s);
     while (k < tally->count && !tally_fits(&tally->hosts[k], service_spec(c, s)))
         k++;
     return k < tally->count;

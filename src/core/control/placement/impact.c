@@ -16,9 +16,9 @@ struct impact_node { /* a service and its result in the current query */
     const struct service *service;
     struct reverse_edge *dependents;
     enum impact_effect effect;
-    enum impact_effect baseline;       /* only more severe effects are reported */
-    const struct impact_node *through; /* the dependency that causes the effect; NULL if direct */
-    const struct reverse_edge *by;
+    enum impact_effect baseline;     /* only more severe effects are reported */
+    const struct impact_node *cause; /* the dependency that causes the effect; NULL if direct */
+    const struct reverse_edge *via_edge;
     uint32_t lost, moving; /* slots on lost hosts that cannot move, and that can */
     uint32_t running;      /* slots on lost hosts whose instance is running */
     bool needs_cold_start; /* no running instance survives */
@@ -35,9 +35,9 @@ struct impact {
 
 static int compare_service_id(const void *key, const void *element)
 {
-    const struct impact_node *h = element;
+    const struct impact_node *node = element;
 
-    return ulid_compare(key, &h->service->id);
+    return ulid_compare(key, &node->service->id);
 }
 
 static struct impact_node *find_impact_node(const struct impact *all, const struct service *s)
@@ -52,13 +52,13 @@ static void add_reverse_edges(struct impact *all, struct impact_node *dependent,
     for (uint32_t k = 0; k < edges_count(spec); k++) {
         struct edge_view e = edges_at(all->catalog, dependent->service, spec, k);
 
-        if (!e.to || e.held || !service_must_keep_serving(all->catalog, e.to))
+        if (!e.to || e.ignored || !service_must_keep_serving(all->catalog, e.to))
             continue;
         struct impact_node *to = find_impact_node(all, e.to);
-        struct reverse_edge *use = arena_alloc(mem, sizeof(*use));
+        struct reverse_edge *edge = arena_alloc(mem, sizeof(*edge));
 
-        *use = (struct reverse_edge){to->dependents, dependent, e.on_loss, e.optional};
-        to->dependents = use;
+        *edge = (struct reverse_edge){to->dependents, dependent, e.on_loss, e.optional};
+        to->dependents = edge;
     }
 }
 
@@ -72,7 +72,7 @@ struct impact *impact_new(const struct catalog *c, struct arena *mem)
     SERVICES_FOREACH(s, c)
     all->nodes[all->count++].service = s;
     for (uint32_t k = 0; k < all->count; k++) {
-        if (service_active(c, all->nodes[k].service))
+        if (service_is_active(c, all->nodes[k].service))
             add_reverse_edges(all, &all->nodes[k], mem);
     }
     return all;
@@ -88,64 +88,66 @@ static void reset_effects(struct impact *all)
 }
 
 /* Effects only increase, so each service is queued a bounded number of times, even if `wants` edges form a cycle. */
-static void raise_effect(struct impact *all, struct impact_node *h, enum impact_effect effect,
-                         const struct impact_node *through, const struct reverse_edge *by)
+static void raise_effect(struct impact *all, struct impact_node *node, enum impact_effect effect,
+                         const struct impact_node *cause, const struct reverse_edge *via_edge)
 {
-    if (effect <= h->effect)
+    if (effect <= node->effect)
         return;
-    h->effect = effect;
-    h->through = through;
-    h->by = by;
-    if (h->queued)
+    node->effect = effect;
+    node->cause = cause;
+    node->via_edge = via_edge;
+    if (node->queued)
         return;
-    h->queued = true;
-    h->next = NULL;
-    *(all->first ? &all->last->next : &all->first) = h;
-    all->last = h;
+    node->queued = true;
+    node->next = NULL;
+    *(all->first ? &all->last->next : &all->first) = node;
+    all->last = node;
 }
 
-static bool is_unavailable(const struct impact_node *h)
+static bool is_unavailable(const struct impact_node *node)
 {
-    return h->effect >= IMPACT_EFFECT_WAITS;
+    return node->effect >= IMPACT_EFFECT_WAITS;
 }
 
-static enum impact_effect effect_of(const struct impact_node *used, const struct reverse_edge *use)
+static enum impact_effect effect_of(const struct impact_node *dependency,
+                                    const struct reverse_edge *edge)
 {
     static const enum impact_effect effects[] = {[ON_LOSS_IGNORE] = IMPACT_EFFECT_DEGRADES,
                                                  [ON_LOSS_WAIT] = IMPACT_EFFECT_WAITS,
                                                  [ON_LOSS_RESTART] = IMPACT_EFFECT_RESTARTS,
                                                  [ON_LOSS_STOP] = IMPACT_EFFECT_STOPS};
 
-    if (use->optional || !is_unavailable(used))
+    if (edge->optional || !is_unavailable(dependency))
         return IMPACT_EFFECT_DEGRADES;
-    return use->dependent->needs_cold_start || use->dependent->service->job ? IMPACT_EFFECT_DOWN
-                                                                            : effects[use->on_loss];
+    return edge->dependent->needs_cold_start || edge->dependent->service->job
+               ? IMPACT_EFFECT_DOWN
+               : effects[edge->on_loss];
 }
 
 static void propagate_effects(struct impact *all)
 {
     while (all->first) {
-        struct impact_node *h = all->first;
+        struct impact_node *node = all->first;
 
-        all->first = h->next;
-        h->queued = false;
-        for (const struct reverse_edge *use = h->dependents; use; use = use->next)
-            raise_effect(all, use->dependent, effect_of(h, use), h, use);
+        all->first = node->next;
+        node->queued = false;
+        for (const struct reverse_edge *edge = node->dependents; edge; edge = edge->next)
+            raise_effect(all, edge->dependent, effect_of(node, edge), node, edge);
     }
 }
 
 /* ---- results ---- */
 
-static const char *explain_direct(const struct impact *all, const struct impact_node *h,
+static const char *explain_direct(const struct impact *all, const struct impact_node *node,
                                   struct arena *mem)
 {
-    if (h->effect == IMPACT_EFFECT_DOWN)
+    if (node->effect == IMPACT_EFFECT_DOWN)
         return "no instance is serving";
-    return arena_printf(mem, "it lacks %u of its %u instances", h->lost,
-                        service_wanted(all->catalog, h->service));
+    return arena_printf(mem, "it lacks %u of its %u instances", node->lost,
+                        service_wanted_count(all->catalog, node->service));
 }
 
-static const char *explain_indirect(const struct impact_node *h, struct arena *mem)
+static const char *explain_indirect(const struct impact_node *node, struct arena *mem)
 {
     static const char *const consequences[] = {
         [IMPACT_EFFECT_DEGRADES] = "keeps running without it, but no instance can start",
@@ -153,13 +155,14 @@ static const char *explain_indirect(const struct impact_node *h, struct arena *m
         [IMPACT_EFFECT_WAITS] = "is excluded from lookups until that is back",
         [IMPACT_EFFECT_STOPS] = "starts again when that is back",
         [IMPACT_EFFECT_DOWN] = "cannot start without it"};
-    const char *verb = h->by->optional ? "wants" : "needs";
-    struct bytes name = h->through->service->row.name;
+    const char *verb = node->via_edge->optional ? "wants" : "needs";
+    struct bytes name = node->cause->service->row.name;
 
-    if (!is_unavailable(h->through))
+    if (!is_unavailable(node->cause))
         return arena_printf(mem, "it %s " BYTES_FMT ", which degrades", verb, BYTES_ARG(name));
     return arena_printf(mem, "it %s " BYTES_FMT ", and %s", verb, BYTES_ARG(name),
-                        h->by->optional ? "keeps running without it" : consequences[h->effect]);
+                        node->via_edge->optional ? "keeps running without it"
+                                                 : consequences[node->effect]);
 }
 
 static int compare_severity(const void *a, const void *b)
@@ -180,15 +183,15 @@ static struct impact_list build_impact_list(struct impact *all, struct arena *me
 
     propagate_effects(all);
     for (uint32_t k = 0; k < all->count; k++) {
-        const struct impact_node *h = &all->nodes[k];
+        const struct impact_node *node = &all->nodes[k];
 
-        if (h->effect > h->baseline)
+        if (node->effect > node->baseline)
             items[n++] = (struct impact_info){
-                .service = h->service->row.name,
-                .effect = h->effect,
-                .through = h->through ? h->through->service->row.name : (struct bytes){0},
-                .why =
-                    bytes_str(h->through ? explain_indirect(h, mem) : explain_direct(all, h, mem)),
+                .service = node->service->row.name,
+                .effect = node->effect,
+                .through = node->cause ? node->cause->service->row.name : (struct bytes){0},
+                .why = bytes_str(node->cause ? explain_indirect(node, mem)
+                                             : explain_direct(all, node, mem)),
             };
     }
     qsort(items, n, sizeof(*items), compare_severity);
@@ -211,10 +214,10 @@ static bool loses_quorum(const struct catalog *c, const struct service *s,
 {
     const struct service_spec *spec = quorum_has_majority(loss->votes) ? NULL : service_spec(c, s);
 
-    return spec && spec->partition == PARTITION_QUORUM && service_wanted(c, s);
+    return spec && spec->partition == PARTITION_QUORUM && service_wanted_count(c, s);
 }
 
-static bool slot_runs(const struct catalog *c, const struct placement *p)
+static bool is_slot_running(const struct catalog *c, const struct placement *p)
 {
     const struct instance *i = p ? catalog_placed_instance(c, p) : NULL;
 
@@ -228,9 +231,9 @@ static uint32_t count_placed(const struct catalog *c, const struct service *s, b
     struct placement *p;
     uint32_t count = 0;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     count += node_is_alive(c, &p->row.node) && service_wants_slot(c, s, &p->slot) &&
-             (!running || slot_runs(c, p));
+             (!running || is_slot_running(c, p));
     return count;
 }
 
@@ -238,24 +241,25 @@ static uint32_t count_placed(const struct catalog *c, const struct service *s, b
  * loss, so they are not reported. */
 static void compute_baseline(struct impact *all)
 {
-    for (struct impact_node *h = all->nodes; h < all->nodes + all->count; h++) {
-        h->needs_cold_start = !count_placed(all->catalog, h->service, /* running= */ true);
-        if (h->dependents && !h->lost && !h->moving && !service_serving(all->catalog, h->service) &&
-            !count_placed(all->catalog, h->service, /* running= */ false))
-            raise_effect(all, h, IMPACT_EFFECT_DOWN, NULL, NULL);
+    for (struct impact_node *node = all->nodes; node < all->nodes + all->count; node++) {
+        node->needs_cold_start = !count_placed(all->catalog, node->service, /* running= */ true);
+        if (node->dependents && !node->lost && !node->moving &&
+            !service_count_serving(all->catalog, node->service) &&
+            !count_placed(all->catalog, node->service, /* running= */ false))
+            raise_effect(all, node, IMPACT_EFFECT_DOWN, NULL, NULL);
     }
     propagate_effects(all);
-    for (struct impact_node *h = all->nodes; h < all->nodes + all->count; h++)
-        h->baseline = h->effect;
+    for (struct impact_node *node = all->nodes; node < all->nodes + all->count; node++)
+        node->baseline = node->effect;
 }
 
 /* Revisits all affected services: a dependent that now needs a cold start may be affected more severely. */
 static void repropagate_effects(struct impact *all)
 {
-    for (struct impact_node *h = all->nodes; h < all->nodes + all->count; h++) {
-        for (const struct reverse_edge *use = h->effect ? h->dependents : NULL; use;
-             use = use->next)
-            raise_effect(all, use->dependent, effect_of(h, use), h, use);
+    for (struct impact_node *node = all->nodes; node < all->nodes + all->count; node++) {
+        for (const struct reverse_edge *edge = node->effect ? node->dependents : NULL; edge;
+             edge = edge->next)
+            raise_effect(all, edge->dependent, effect_of(node, edge), node, edge);
     }
     propagate_effects(all);
 }
@@ -265,30 +269,32 @@ struct impact_list impact_of_hosts(struct impact *all, const struct what_if *los
 {
     reset_effects(all);
     for (uint32_t k = 0; k < loss->count; k++) {
-        struct impact_node *h = find_impact_node(all, loss->slots[k].service);
+        struct impact_node *node = find_impact_node(all, loss->slots[k].service);
 
-        h->lost += loss->slots[k].outcome != WHAT_IF_MOVES;
-        h->moving += loss->slots[k].outcome == WHAT_IF_MOVES;
-        h->running += slot_runs(all->catalog, catalog_placement(h->service, &loss->slots[k].slot));
+        node->lost += loss->slots[k].outcome != WHAT_IF_MOVES;
+        node->moving += loss->slots[k].outcome == WHAT_IF_MOVES;
+        node->running +=
+            is_slot_running(all->catalog, catalog_placement(node->service, &loss->slots[k].slot));
     }
     compute_baseline(all);
-    for (struct impact_node *h = all->nodes; h < all->nodes + all->count; h++) {
-        uint32_t gone = h->lost + h->moving;
+    for (struct impact_node *node = all->nodes; node < all->nodes + all->count; node++) {
+        uint32_t gone = node->lost + node->moving;
         bool all_gone =
-            gone && gone >= count_placed(all->catalog, h->service, /* running= */ false);
+            gone && gone >= count_placed(all->catalog, node->service, /* running= */ false);
 
-        h->needs_cold_start =
-            h->running >= count_placed(all->catalog, h->service, /* running= */ true);
-        if ((all_gone && !h->moving) || loses_quorum(all->catalog, h->service, loss))
-            raise_effect(all, h, IMPACT_EFFECT_DOWN, NULL, NULL);
-        else if (h->lost && !service_every_host(h->service))
-            raise_effect(all, h, IMPACT_EFFECT_DEGRADES, NULL, NULL);
+        node->needs_cold_start =
+            node->running >= count_placed(all->catalog, node->service, /* running= */ true);
+        if ((all_gone && !node->moving) || loses_quorum(all->catalog, node->service, loss))
+            raise_effect(all, node, IMPACT_EFFECT_DOWN, NULL, NULL);
+        else if (node->lost && !service_is_per_host(node->service))
+            raise_effect(all, node, IMPACT_EFFECT_DEGRADES, NULL, NULL);
     }
     repropagate_effects(all);
-    for (struct impact_node *h = all->nodes; transient && h < all->nodes + all->count; h++) {
-        h->baseline = h->effect;
-        if (h->needs_cold_start && h->lost + h->moving)
-            raise_effect(all, h, IMPACT_EFFECT_DOWN, NULL, NULL);
+    for (struct impact_node *node = all->nodes; transient && node < all->nodes + all->count;
+         node++) {
+        node->baseline = node->effect;
+        if (node->needs_cold_start && node->lost + node->moving)
+            raise_effect(all, node, IMPACT_EFFECT_DOWN, NULL, NULL);
     }
     return build_impact_list(all, mem);
 }

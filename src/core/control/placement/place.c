@@ -38,13 +38,13 @@ void place_deinit(struct place *p)
     lost_deinit(&p->lost);
     canaries_deinit(&p->canaries);
     arena_deinit(&p->tally_mem);
-    mem_free(p->contests);
+    mem_free(p->conflicts);
 }
 
 void place_start(struct place *p, const struct members *members, const struct turn *t)
 {
-    p->joined_us = p->joining_from_us = t->now_us;
-    p->joined_ms = t->wall_us / KITH_MS;
+    p->last_join_us = p->first_join_us = t->now_us;
+    p->last_join_ms = t->wall_us / KITH_MS;
     lost_start(&p->lost, members, t);
 }
 
@@ -93,7 +93,7 @@ static uint32_t explain_placement(struct context *c, const struct vacancy *v,
             "it meets %u of the preferences for tags and for other services, its own and theirs",
             h->preferences));
     lines[n++] = bytes_str(arena_printf(mem, "%u of %zu live hosts were eligible", fitting,
-                                        members_alive(c->catalog.members)));
+                                        members_alive_count(c->catalog.members)));
     return n;
 }
 
@@ -116,7 +116,7 @@ static bool write_placement(struct context *c, struct turn *t, const struct serv
     uint64_t epoch;
 
     row->coordinator = c->self;
-    slot_moves_next(c, t, s, previous, row, moves);
+    slot_moves_update(c, t, s, previous, row, moves);
     row->failed = follows_failure(&c->catalog, previous);
     if (ulid_is_zero(&row->data))
         hold_fill_placement(&c->catalog, s, previous, row);
@@ -179,7 +179,7 @@ void place_confirm(struct context *c, struct turn *t, const struct vacancy *v)
 static void schedule_retry(struct place *place, struct context *c, struct service *s,
                            kith_time at_us)
 {
-    place->at_us = kith_time_min(place->at_us, at_us);
+    place->recheck_us = kith_time_min(place->recheck_us, at_us);
     catalog_touch(&c->catalog, s);
 }
 
@@ -209,7 +209,7 @@ static void clear_placement(struct context *c, struct turn *t, const struct vaca
 static bool wait_for_affinity(struct place *place, struct context *c, const struct turn *t,
                               struct service *s, struct tally *tally)
 {
-    tally_service(tally, &c->catalog, s);
+    tally_select_service(tally, &c->catalog, s);
     if (!tally->awaits_other)
         return false;
     if (!s->due->affinity_wait_us || t->now_us >= s->due->affinity_wait_us + AFFINITY_WAIT_COOLDOWN)
@@ -228,22 +228,22 @@ static void fill_slot(struct place *place, struct context *c, struct turn *t, st
     struct arena mem = {0};
     uint32_t fitting;
 
-    tally_service(tally, &c->catalog, v->service);
+    tally_select_service(tally, &c->catalog, v->service);
     /* Release the previous reservation, so that the slot itself can reuse it. */
-    bool leaves = v->previous && !choice_is_renewal(&c->catalog, v);
+    bool vacates = v->previous && !choice_is_start_first(&c->catalog, v);
 
-    if (leaves)
+    if (vacates)
         tally_remove(tally, &v->previous->row.node, spec);
-    const struct tally_host *h = choice_best(place, c, t, v, tally, &fitting);
+    const struct tally_host *h = choice_find_best(place, c, t, v, tally, &fitting);
     uint32_t victims = 0;
 
     if (!h)
-        h = preempt_best(place, c, t, v, tally, &victims);
+        h = preempt_find_host(place, c, t, v, tally, &victims);
     if (!h) {
         place->failed_fills++;
-        if (leaves && is_crowded_out(c, v, tally))
+        if (vacates && is_crowded_out(c, v, tally))
             clear_placement(c, t, v);
-        else if (leaves)
+        else if (vacates)
             tally_add(tally, &v->previous->row.node, spec);
         schedule_retry(place, c, v->service, t->now_us + PLACE_RETRY);
         return;
@@ -264,7 +264,7 @@ static void fill_slot(struct place *place, struct context *c, struct turn *t, st
     place->filled++;
     place->failed_fills = 0;
     tally_add(tally, &h->node, spec);
-    bool counted = !v->previous || leaves;
+    bool counted = !v->previous || vacates;
 
     if (place_write(c, t, v->service, &v->slot, &row) && counted)
         tally->generation++;
@@ -286,18 +286,18 @@ static bool reconcile_slot(struct place *place, struct context *c, struct turn *
                            struct service *s, const struct slot *slot, struct tally *tally)
 {
     struct vacancy v = {.service = s, .slot = *slot, .previous = catalog_placement(s, slot)};
-    kith_time others_us = place->at_us;
+    kith_time others_us = place->recheck_us;
 
-    place->at_us = KITH_NEVER;
+    place->recheck_us = KITH_NEVER;
     vacancy_evaluate(place, &c->catalog, t, &v);
-    bool settled = place->at_us == KITH_NEVER && is_filled(&c->catalog, &v);
+    bool settled = place->recheck_us == KITH_NEVER && is_filled(&c->catalog, &v);
 
-    place->at_us = kith_time_min(place->at_us, others_us);
+    place->recheck_us = kith_time_min(place->recheck_us, others_us);
     switch (v.kind) {
     case VACANCY_NONE:
         break;
     case VACANCY_RUNNING:
-        vacancy_contest(place, &v);
+        vacancy_record_override(place, &v);
         place_confirm(c, t, &v);
         break;
     case VACANCY_SILENT:
@@ -322,8 +322,8 @@ static bool reconcile_slot(struct place *place, struct context *c, struct turn *
     return settled;
 }
 
-bool place_target(struct place *place, struct context *c, struct turn *t, struct service *s,
-                  const struct slot *slot, const struct ulid *wanted, struct ulid *ret)
+bool place_pick_target(struct place *place, struct context *c, struct turn *t, struct service *s,
+                       const struct slot *slot, const struct ulid *wanted, struct ulid *ret)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
     struct vacancy v = {.service = s, .slot = *slot};
@@ -332,9 +332,9 @@ bool place_target(struct place *place, struct context *c, struct turn *t, struct
     const struct tally_host *h = NULL;
     uint32_t fitting;
 
-    tally_service(&tally, &c->catalog, s);
+    tally_select_service(&tally, &c->catalog, s);
     if (!wanted)
-        h = choice_best(place, c, t, &v, &tally, &fitting);
+        h = choice_find_best(place, c, t, &v, &tally, &fitting);
     for (size_t k = 0; wanted && k < tally.count && !h; k++) {
         if (ulid_equal(&tally.hosts[k].node, wanted) && tally_fits(&tally.hosts[k], spec))
             h = &tally.hosts[k];
@@ -350,7 +350,7 @@ bool place_target(struct place *place, struct context *c, struct turn *t, struct
 static void fill_per_host_slots(struct place *place, struct context *c, struct turn *t,
                                 struct service *s, struct tally *tally)
 {
-    tally_service(tally, &c->catalog, s);
+    tally_select_service(tally, &c->catalog, s);
     for (size_t k = 0; k < tally->count; k++) {
         struct slot slot = slot_node(&tally->hosts[k].node);
 
@@ -377,14 +377,14 @@ static bool fill_numbered_slots(struct place *place, struct context *c, struct t
     uint32_t k = 0;
     kith_time again_us;
 
-    slots_due_resize(due, service_wanted(&c->catalog, s));
+    slots_due_resize(due, service_wanted_count(&c->catalog, s));
     bool throttled = is_rescan_throttled(t, due, &again_us);
 
     while (slots_due_pop(due, k, /* waiting_too= */ !throttled, &k)) {
         struct slot slot = slot_ordinal(k);
 
         if (!reconcile_slot(place, c, t, s, &slot, tally))
-            slots_due_wait(due, k);
+            slots_due_mark_waiting(due, k);
         k++;
     }
     if (!throttled)
@@ -400,7 +400,7 @@ static bool fill_all(struct place *place, struct context *c, struct turn *t, str
 {
     place->failed_fills = 0;
     place->no_spare = false;
-    if (!service_every_host(s))
+    if (!service_is_per_host(s))
         return fill_numbered_slots(place, c, t, s, tally);
     fill_per_host_slots(place, c, t, s, tally);
     return true;
@@ -413,7 +413,7 @@ static bool check_coordinator(const struct context *c, struct service *s)
     enum { UNKNOWN, IS_SELF, IS_OTHER };
 
     if (s->coordinates == UNKNOWN)
-        s->coordinates = place_coordinates(&c->catalog, &s->id) ? IS_SELF : IS_OTHER;
+        s->coordinates = coordinator_is_self(&c->catalog, &s->id) ? IS_SELF : IS_OTHER;
     if (s->coordinates == IS_SELF && !s->due) {
         s->due = slots_due_new();
     } else if (s->coordinates == IS_OTHER && s->due) {
@@ -426,18 +426,18 @@ static bool check_coordinator(const struct context *c, struct service *s)
 static void reconcile_service(struct place *place, struct context *c, struct turn *t,
                               struct service *s, struct tally *tally)
 {
-    if (!check_coordinator(c, s) || removal_settle(place, c, t, s))
+    if (!check_coordinator(c, s) || removal_reconcile(place, c, t, s))
         return;
     if (service_is_alias(&c->catalog, s)) {
         surplus_withdraw_all(c, t, s, "another service of this name is in effect");
     } else if (s->job) {
-        if (service_active(&c->catalog, s))
-            runs_settle(place, c, t, s);
-    } else if (service_active(&c->catalog, s)) {
-        if (s->due->out_of_range || service_every_host(s))
+        if (service_is_active(&c->catalog, s))
+            runs_reconcile(place, c, t, s);
+    } else if (service_is_active(&c->catalog, s)) {
+        if (s->due->out_of_range || service_is_per_host(s))
             surplus_withdraw(c, t, s);
         if (fill_all(place, c, t, s, tally))
-            version_check_settle(place, c, t, s, &place->at_us);
+            version_check_reconcile(place, c, t, s, &place->recheck_us);
     }
 }
 
@@ -452,9 +452,9 @@ static void touch_jobs(struct catalog *c)
     }
 }
 
-kith_time place_settle(struct place *place, struct context *c, struct turn *t)
+kith_time place_reconcile(struct place *place, struct context *c, struct turn *t)
 {
-    bool again = t->now_us >= place->at_us;
+    bool recheck_all = t->now_us >= place->recheck_us;
     struct ulid after = {{0}};
     struct service *s;
 
@@ -463,15 +463,15 @@ kith_time place_settle(struct place *place, struct context *c, struct turn *t)
     if (t->now_us != place->filled_us)
         place->filled = 0; /* this function runs several times per turn */
     place->filled_us = t->now_us;
-    if (again) {
+    if (recheck_all) {
         avoids_expire(&place->avoids, t->now_us);
         lost_expire_results(&place->lost, t->now_us);
-        place->at_us = KITH_NEVER;
+        place->recheck_us = KITH_NEVER;
         SERVICES_FOREACH(s, &c->catalog)
         catalog_touch(&c->catalog, s);
     }
-    if (t->now_us >= place->runs_us) {
-        place->runs_us = KITH_NEVER;
+    if (t->now_us >= place->job_check_us) {
+        place->job_check_us = KITH_NEVER;
         touch_jobs(&c->catalog);
     }
     place->tally.mem = &place->tally_mem;
@@ -480,5 +480,5 @@ kith_time place_settle(struct place *place, struct context *c, struct turn *t)
         after = s->id;
         reconcile_service(place, c, t, s, &place->tally);
     }
-    return kith_time_min(place->at_us, place->runs_us);
+    return kith_time_min(place->recheck_us, place->job_check_us);
 }

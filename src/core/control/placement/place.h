@@ -22,7 +22,7 @@ struct place;
 void place_start(struct place *p, const struct members *members, const struct turn *t);
 void place_deinit(struct place *p);
 /* Makes placement decisions for the services marked by catalog_touch(). Returns the next deadline. */
-kith_time place_settle(struct place *place, struct context *c, struct turn *t);
+kith_time place_reconcile(struct place *place, struct context *c, struct turn *t);
 
 /* Writes a placement with the slot's next epoch, which also supersedes a tombstone. Placements must be written
  * through this function or place_hand_over(). If row->data or row->to is zero, it is derived from the previous
@@ -37,7 +37,7 @@ bool place_hand_over(struct context *c, struct turn *t, const struct service *s,
 void place_confirm(struct context *c, struct turn *t, const struct vacancy *v);
 /* Picks a move target for a slot: `wanted` if the service fits there, or the best host if `wanted` is NULL. Returns
  * false if there is none. */
-bool place_target(struct place *place, struct context *c, struct turn *t, struct service *s,
-                  const struct slot *slot, const struct ulid *wanted, struct ulid *ret);
+bool place_pick_target(struct place *place, struct context *c, struct turn *t, struct service *s,
+                       const struct slot *slot, const struct ulid *wanted, struct ulid *ret);
 
 #endif

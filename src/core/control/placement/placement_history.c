@@ -7,7 +7,7 @@ static void add_starts(struct tally_host *h, uint32_t starts, uint32_t bad)
     if (!h)
         return;
     h->starts += starts;
-    h->bad += bad;
+    h->bad_starts += bad;
 }
 
 static void count_instance(struct tally *t, const struct instance *i)
@@ -30,7 +30,7 @@ void placement_history_count(struct tally *t, const struct service *s)
 
     t->starts = 0;
     t->uses_history = true;
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         for (uint32_t k = 0; k < p->row.fared_n; k++)
             add_starts(tally_find(t, &p->row.fared[k].node), p->row.fared[k].starts,
@@ -42,7 +42,7 @@ void placement_history_count(struct tally *t, const struct service *s)
         t->starts += t->hosts[k].starts;
     for (size_t k = 0; k < t->count && t->starts >= HISTORY_STARTS_MIN; k++)
         t->hosts[k].bad_quarters =
-            t->hosts[k].starts ? 4 * t->hosts[k].bad / t->hosts[k].starts : 0;
+            t->hosts[k].starts ? 4 * t->hosts[k].bad_starts / t->hosts[k].starts : 0;
 }
 
 /* Whether the previous instance was refused, failed, or was lost with its host. */
@@ -96,6 +96,7 @@ uint32_t placement_history_explain(const struct service_spec *spec, const struct
                                       "too little history, %u starts of %u: placed as with spread",
                                       tally->starts, HISTORY_STARTS_MIN));
     else if (spec->strategy == STRATEGY_ADAPTIVE)
-        *ret = bytes_str(arena_printf(mem, "%u of %u starts there failed", h->bad, h->starts));
+        *ret =
+            bytes_str(arena_printf(mem, "%u of %u starts there failed", h->bad_starts, h->starts));
     return spec->strategy == STRATEGY_CHEAP || spec->strategy == STRATEGY_ADAPTIVE;
 }

@@ -83,21 +83,21 @@ uint32_t preempt_choose(struct preempt_candidate *all, uint32_t n,
 /* ---- choosing the host ---- */
 
 /* An instance that is placed on host number `host` of the tally. */
-struct placed {
+struct placed_candidate {
     size_t host;
     struct preempt_candidate candidate;
 };
 
 static int compare_by_host(const void *a, const void *b)
 {
-    const struct placed *x = a, *y = b;
+    const struct placed_candidate *x = a, *y = b;
 
     if (x->host != y->host)
         return x->host < y->host ? -1 : 1;
     return ulid_compare(&x->candidate.id, &y->candidate.id);
 }
 
-static size_t host_number(const struct tally *tally, const struct ulid *node)
+static size_t find_host_index(const struct tally *tally, const struct ulid *node)
 {
     size_t k = 0;
 
@@ -108,42 +108,42 @@ static size_t host_number(const struct tally *tally, const struct ulid *node)
 
 /* Lists the instances with a lower priority than `own`, sorted by host. Omits jobs and services that `own` must run
  * with. */
-static struct placed *list_candidates(const struct catalog *c, const struct tally *tally,
-                                      const struct service_spec *own, uint32_t *ret_n,
-                                      struct arena *mem)
+static struct placed_candidate *list_candidates(const struct catalog *c, const struct tally *tally,
+                                                const struct service_spec *own, uint32_t *ret_n,
+                                                struct arena *mem)
 {
     uint32_t priority = own->priority;
     struct affinity_group group;
-    struct placed *all;
+    struct placed_candidate *all;
     struct service *s;
     struct placement *p;
     uint32_t n = 0;
 
     SERVICES_FOREACH(s, c)
     {
-        if (service_active(c, s) && !s->job && service_spec(c, s)->priority < priority)
-            TREE_FOREACH_FROM(p, placement_tree, service_placements(s)) n++;
+        if (service_is_active(c, s) && !s->job && service_spec(c, s)->priority < priority)
+            TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s)) n++;
     }
     all = arena_array(mem, n, sizeof(*all));
-    affinity_group(&(struct affinity_view){.catalog = c}, own, &group);
+    affinity_collect_group(&(struct affinity_view){.catalog = c}, own, &group);
     *ret_n = 0;
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec =
-            service_active(c, s) && !s->job ? service_spec(c, s) : NULL;
+            service_is_active(c, s) && !s->job ? service_spec(c, s) : NULL;
 
         if (!spec || spec->priority >= priority || affinity_group_has(c, &group, s->row.name))
             continue;
-        TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+        TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
         {
-            size_t host = host_number(tally, &p->row.node);
+            size_t host = find_host_index(tally, &p->row.node);
 
             if (host < tally->count && service_wants_slot(c, s, &p->slot))
-                all[(*ret_n)++] = (struct placed){host,
-                                                  {.id = p->row.instance,
-                                                   .priority = spec->priority,
-                                                   .stateful = hold_is_stateful(spec),
-                                                   .uses = spec->resources}};
+                all[(*ret_n)++] = (struct placed_candidate){host,
+                                                            {.id = p->row.instance,
+                                                             .priority = spec->priority,
+                                                             .stateful = hold_is_stateful(spec),
+                                                             .uses = spec->resources}};
         }
     }
     if (*ret_n)
@@ -156,7 +156,7 @@ static bool has_pending_slot(const struct catalog *c, const struct service *s)
 {
     struct placement *p;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         const struct instance *i =
             ulid_is_zero(&p->row.node) ? NULL : catalog_placed_instance(c, p);
@@ -175,8 +175,8 @@ static bool would_fit(struct place *place, const struct context *c, const struct
 {
     struct tally_host without = *h;
     struct ulid holder;
-    bool bound = hold_bound_host(&c->catalog, &place->lost, t, v->service, v->previous, &holder,
-                                 &place->at_us);
+    bool bound = hold_find_bound_host(&c->catalog, &place->lost, t, v->service, v->previous,
+                                      &holder, &place->recheck_us);
 
     for (uint32_t k = 0; k < n; k++) {
         if (all[k].chosen)
@@ -199,19 +199,19 @@ static uint64_t cost_of(const struct preempt_candidate *all, uint32_t n, uint32_
     return highest * (PREEMPT_VICTIMS_MAX + 1) + chosen;
 }
 
-const struct tally_host *preempt_best(struct place *place, const struct context *c,
-                                      const struct turn *t, const struct vacancy *v,
-                                      const struct tally *tally, uint32_t *ret_n)
+const struct tally_host *preempt_find_host(struct place *place, const struct context *c,
+                                           const struct turn *t, const struct vacancy *v,
+                                           const struct tally *tally, uint32_t *ret_n)
 {
     const struct service_spec *spec = service_spec(&c->catalog, v->service);
     const struct tally_host *best = NULL;
-    uint64_t least = UINT64_MAX;
+    uint64_t min_cost = UINT64_MAX;
     uint32_t n;
 
     if (!spec->priority || has_pending_slot(&c->catalog, v->service))
         return NULL;
     struct arena mem = {0}; /* not the tally's arena, which lives as long as the slot waits */
-    struct placed *all = list_candidates(&c->catalog, tally, spec, &n, &mem);
+    struct placed_candidate *all = list_candidates(&c->catalog, tally, spec, &n, &mem);
     struct preempt_candidate *here = arena_array(&mem, n, sizeof(*here));
 
     for (uint32_t k = 0; k < n;) {
@@ -224,10 +224,10 @@ const struct tally_host *preempt_best(struct place *place, const struct context 
         uint32_t chosen = preempt_choose(here, count, &shortfall);
         uint64_t cost = chosen ? cost_of(here, count, chosen) : UINT64_MAX;
 
-        if (cost >= least || !would_fit(place, c, t, v, h, here, count))
+        if (cost >= min_cost || !would_fit(place, c, t, v, h, here, count))
             continue;
         best = h;
-        least = cost;
+        min_cost = cost;
         *ret_n = chosen;
     }
     arena_deinit(&mem);

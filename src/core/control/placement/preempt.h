@@ -33,8 +33,8 @@ struct resources preempt_shortfall(const struct resources *limit, const struct r
 
 /* Picks the host where preemption for the slot costs least, and stores the number of victims in *ret_n. Returns NULL
  * if there is none, or while another slot of the service is starting. */
-const struct tally_host *preempt_best(struct place *place, const struct context *c,
-                                      const struct turn *t, const struct vacancy *v,
-                                      const struct tally *tally, uint32_t *ret_n);
+const struct tally_host *preempt_find_host(struct place *place, const struct context *c,
+                                           const struct turn *t, const struct vacancy *v,
+                                           const struct tally *tally, uint32_t *ret_n);
 
 #endif

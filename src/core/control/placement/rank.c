@@ -36,10 +36,10 @@ uint64_t rank_score(const struct ulid *service, const struct ulid *node, uint32_
 
 struct tally_devices {
     struct device_kinds kinds;
-    struct demand_mix mix;     /* the requests of all placements */
-    struct device_demand want; /* the request of the service being placed */
-    struct leftover *left;     /* free resources per host */
-    uint64_t *fragmentation;   /* fragment_of() per host */
+    struct demand_mix mix;       /* the requests of all placements */
+    struct device_demand want;   /* the request of the service being placed */
+    struct free_resources *left; /* free resources per host */
+    uint64_t *fragmentation;     /* fragment_measure() per host */
 };
 
 struct tally_host *tally_find(const struct tally *t, const struct ulid *node)
@@ -68,8 +68,8 @@ static void add_resources(struct resources *r, const struct resources *more)
 }
 
 /* The mask of the placement's devices: as reported by its host, or else predicted. */
-static uint32_t units_of(const struct catalog *c, const struct placement *p,
-                         const struct leftover *left, const struct device_demand *want)
+static uint32_t get_device_mask(const struct catalog *c, const struct placement *p,
+                                const struct free_resources *left, const struct device_demand *want)
 {
     const struct instance *i = want->devices ? catalog_placed_instance(c, p) : NULL;
     struct arena mem = {0};
@@ -82,10 +82,10 @@ static uint32_t units_of(const struct catalog *c, const struct placement *p,
 static void count_devices(struct tally *t, const struct catalog *c, const struct placement *p,
                           const struct resources *resources, const struct tally_host *h)
 {
-    struct device_demand want = devices_wanted(&t->devices->kinds, resources);
-    struct leftover *left = &t->devices->left[h - t->hosts];
+    struct device_demand want = devices_make_demand(&t->devices->kinds, resources);
+    struct free_resources *left = &t->devices->left[h - t->hosts];
 
-    devices_reserve(left, &want, units_of(c, p, left, &want));
+    devices_reserve(left, &want, get_device_mask(c, p, left, &want));
     demand_mix_add(&t->devices->mix, &want, 1);
 }
 
@@ -93,12 +93,12 @@ static void count_devices(struct tally *t, const struct catalog *c, const struct
 static void evaluate_devices(const struct tally *t, struct tally_host *h)
 {
     const struct tally_devices *d = t->devices;
-    struct leftover after = d->left[h - t->hosts];
+    struct free_resources after = d->left[h - t->hosts];
     uint32_t units;
 
     h->no_devices = d->want.devices && !devices_choose(&after, &d->want);
     h->cost = 0;
-    if (!h->no_devices && leftover_fits(&after, &d->want))
+    if (!h->no_devices && fragment_demand_fits(&after, &d->want))
         h->cost = fragment_cost(d->fragmentation[h - t->hosts],
                                 fragment_reserve(&after, &d->want, &d->mix, &units));
 }
@@ -115,29 +115,30 @@ static void init_devices(struct tally *t)
     t->devices->left = arena_array(t->mem, t->count, sizeof(*t->devices->left));
     t->devices->fragmentation = arena_array(t->mem, t->count, sizeof(*t->devices->fragmentation));
     for (size_t k = 0; k < t->count; k++)
-        t->devices->left[k] = devices_of(&t->devices->kinds, &t->hosts[k].capacity);
+        t->devices->left[k] = devices_from_capacity(&t->devices->kinds, &t->hosts[k].capacity);
 }
 
 /* Selects the slots that reserve resources, like a precomputed service_wants_slot(). A job's run always reserves
  * them, although a job wants no slot between runs. */
 struct slot_filter {
-    bool all, hosts;
+    bool all, per_host;
     uint32_t n;
 };
 
 static struct slot_filter make_slot_filter(const struct catalog *c, const struct service *s)
 {
-    bool hosts = service_every_host(s);
+    bool hosts = service_is_per_host(s);
 
     return (struct slot_filter){.all = s->job,
-                                .hosts = hosts && service_active(c, s),
-                                .n = hosts ? 0 : service_wanted(c, s)};
+                                .per_host = hosts && service_is_active(c, s),
+                                .n = hosts ? 0 : service_wanted_count(c, s)};
 }
 
-static bool reserves_resources(const struct slot_filter *g, const struct placement *p)
+static bool reserves_resources(const struct slot_filter *filter, const struct placement *p)
 {
-    return g->all ||
-           (p->slot.len == SLOT_NODE_LEN ? g->hosts : !g->hosts && slot_number(&p->slot) < g->n);
+    return filter->all ||
+           (p->slot.len == SLOT_NODE_LEN ? filter->per_host
+                                         : !filter->per_host && slot_number(&p->slot) < filter->n);
 }
 
 static void count_service(struct tally *t, const struct catalog *c, const struct service *s)
@@ -146,7 +147,7 @@ static void count_service(struct tally *t, const struct catalog *c, const struct
     struct slot_filter filter = make_slot_filter(c, s);
     struct placement *p;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         struct tally_host *h = reserves_resources(&filter, p) ? tally_find(t, &p->row.node) : NULL;
 
@@ -176,11 +177,11 @@ static void count_all(struct tally *t, const struct catalog *c)
     init_devices(t);
     SERVICES_FOREACH(s, c)
     {
-        if (service_active(c, s))
+        if (service_is_active(c, s))
             count_service(t, c, s);
     }
     for (size_t k = 0; t->devices && k < t->count; k++)
-        t->devices->fragmentation[k] = fragment_of(&t->devices->left[k], &t->devices->mix);
+        t->devices->fragmentation[k] = fragment_measure(&t->devices->left[k], &t->devices->mix);
 }
 
 /* Adds `delta` to the domain_count of every host in the same domain as `at`. */
@@ -218,7 +219,7 @@ static void evaluate_strategy(struct tally *t, const struct catalog *c, const st
         const struct member *m =
             strategy == STRATEGY_CHEAP ? members_get(c->members, &h->node) : NULL;
 
-        h->starts = h->bad = h->bad_quarters = 0;
+        h->starts = h->bad_starts = h->bad_quarters = 0;
         h->price = m ? tags_cost(m) : 0;
     }
     if (strategy == STRATEGY_ADAPTIVE)
@@ -235,7 +236,7 @@ void tally_revalidate(struct tally *t, const struct catalog *c)
     *t = (struct tally){.mem = t->mem};
 }
 
-void tally_service(struct tally *t, const struct catalog *c, const struct service *s)
+void tally_select_service(struct tally *t, const struct catalog *c, const struct service *s)
 {
     struct placement *p;
 
@@ -248,7 +249,7 @@ void tally_service(struct tally *t, const struct catalog *c, const struct servic
     t->service = s->id;
     for (size_t k = 0; k < t->count; k++)
         t->hosts[k].service_count = 0;
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         struct tally_host *h = reserves_resources(&filter, p) ? tally_find(t, &p->row.node) : NULL;
 
@@ -265,10 +266,10 @@ void tally_service(struct tally *t, const struct catalog *c, const struct servic
         evaluate_tags(t, service_spec(c, s));
     t->awaits_other = false;
     if (affinity_is_used(c) || t->applied_n)
-        colocation_count(t, c, s);
+        colocation_apply_rules(t, c, s);
     evaluate_strategy(t, c, s);
     if (t->devices)
-        t->devices->want = devices_wanted(&t->devices->kinds, &service_spec(c, s)->resources);
+        t->devices->want = devices_make_demand(&t->devices->kinds, &service_spec(c, s)->resources);
     for (size_t k = 0; t->devices && k < t->count; k++)
         evaluate_devices(t, &t->hosts[k]);
 }
@@ -278,14 +279,14 @@ static void change_devices(const struct tally *t, struct tally_host *h,
                            const struct service_spec *spec, bool reserve)
 {
     struct tally_devices *d = t->devices;
-    struct leftover *left = &d->left[h - t->hosts];
-    struct device_demand want = devices_wanted(&d->kinds, &spec->resources);
+    struct free_resources *left = &d->left[h - t->hosts];
+    struct device_demand want = devices_make_demand(&d->kinds, &spec->resources);
 
     if (reserve)
         devices_reserve(left, &want, devices_choose(left, &want));
     else
         devices_release(left, &want);
-    d->fragmentation[h - t->hosts] = fragment_of(left, &d->mix);
+    d->fragmentation[h - t->hosts] = fragment_measure(left, &d->mix);
     evaluate_devices(t, h);
 }
 
@@ -381,8 +382,8 @@ static int compare_ascending(int64_t a, int64_t b)
     return compare_descending(b, a);
 }
 
-static int pack_order(const struct service_spec *spec, const struct tally_host *a,
-                      const struct tally_host *b)
+static int compare_for_pack(const struct service_spec *spec, const struct tally_host *a,
+                            const struct tally_host *b)
 {
     int order = compare_descending(a->preferences, b->preferences);
 
@@ -394,8 +395,8 @@ static int pack_order(const struct service_spec *spec, const struct tally_host *
 
 /* Each satisfied preference offsets only one instance. Otherwise all instances would land on one host, and fail with
  * it. */
-static int spread_order(const struct service_spec *spec, const struct tally_host *a,
-                        const struct tally_host *b)
+static int compare_for_spread(const struct service_spec *spec, const struct tally_host *a,
+                              const struct tally_host *b)
 {
     int64_t bonus = (int64_t)a->preferences - b->preferences;
     int order = a->domain_count || b->domain_count
@@ -409,8 +410,8 @@ static int spread_order(const struct service_spec *spec, const struct tally_host
     return order ? order : compare_ascending(a->placements, b->placements);
 }
 
-int tally_order(const struct service_spec *spec, const struct tally_host *a,
-                const struct tally_host *b)
+int tally_compare_hosts(const struct service_spec *spec, const struct tally_host *a,
+                        const struct tally_host *b)
 {
     bool overcommits = tally_overcommits(a, spec);
 
@@ -424,8 +425,8 @@ int tally_order(const struct service_spec *spec, const struct tally_host *a,
     if (a->bad_quarters != b->bad_quarters)
         return compare_ascending(a->bad_quarters, b->bad_quarters);
     return spec->strategy == STRATEGY_PACK || spec->strategy == STRATEGY_CHEAP
-               ? pack_order(spec, a, b)
-               : spread_order(spec, a, b);
+               ? compare_for_pack(spec, a, b)
+               : compare_for_spread(spec, a, b);
 }
 
 uint64_t tally_score(const struct service *s, const struct slot *slot, const struct tally_host *h)
@@ -437,10 +438,10 @@ uint64_t tally_score(const struct service *s, const struct slot *slot, const str
     return rank_score(&key, &h->node, 1);
 }
 
-bool tally_better(const struct catalog *c, const struct service *s, const struct slot *slot,
-                  const struct tally_host *a, const struct tally_host *b)
+bool tally_is_better(const struct catalog *c, const struct service *s, const struct slot *slot,
+                     const struct tally_host *a, const struct tally_host *b)
 {
-    int order = tally_order(service_spec(c, s), a, b);
+    int order = tally_compare_hosts(service_spec(c, s), a, b);
 
     return order ? order < 0 : tally_score(s, slot, a) > tally_score(s, slot, b);
 }

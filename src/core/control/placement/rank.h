@@ -40,11 +40,11 @@ struct tally_host {
     bool barred;            /* fails the service's requirements, see tags_allow() */
     struct affinity_exclusion conflict;
     uint32_t blockers;    /* instances here that conflict under place.not_with */
-    uint32_t other_count; /* scratch for colocation_count() */
+    uint32_t other_count; /* scratch for colocation_apply_rules() */
     bool no_devices;      /* too few free devices */
     int64_t cost;         /* device fragmentation cost (fragment.h) */
     int64_t price;        /* strategy cheap: tags_cost() */
-    uint32_t starts, bad,
+    uint32_t starts, bad_starts,
         /* For the adaptive strategy (placement_history.h). bad_quarters is 4 * bad_starts / starts. */
         bad_quarters;
 };
@@ -71,7 +71,7 @@ struct tally {                /* to initialize, zero everything and set `mem` */
 void tally_revalidate(struct tally *t, const struct catalog *c);
 /* Selects the service to place. Computes the totals on first use, and the per-service fields when the service
  * differs from the last call. */
-void tally_service(struct tally *t, const struct catalog *c, const struct service *s);
+void tally_select_service(struct tally *t, const struct catalog *c, const struct service *s);
 void tally_add(struct tally *t, const struct ulid *node, const struct service_spec *spec);
 void tally_remove(struct tally *t, const struct ulid *node, const struct service_spec *spec);
 struct tally_host *tally_find(const struct tally *t, const struct ulid *node); /* NULL if absent */
@@ -82,11 +82,11 @@ bool tally_overcommits(const struct tally_host *h, const struct service_spec *sp
 uint32_t tally_permille(const struct tally_host *h, const struct service_spec *spec);
 /* Compares hosts for the service, regardless of the slot. Negative if `a` is better. In a tie, the higher
  * tally_score() wins. */
-int tally_order(const struct service_spec *spec, const struct tally_host *a,
-                const struct tally_host *b);
+int tally_compare_hosts(const struct service_spec *spec, const struct tally_host *a,
+                        const struct tally_host *b);
 uint64_t tally_score(const struct service *s, const struct slot *slot, const struct tally_host *h);
 /* Whether a is the better host for this slot. */
-bool tally_better(const struct catalog *c, const struct service *s, const struct slot *slot,
-                  const struct tally_host *a, const struct tally_host *b);
+bool tally_is_better(const struct catalog *c, const struct service *s, const struct slot *slot,
+                     const struct tally_host *a, const struct tally_host *b);
 
 #endif

@@ -28,52 +28,53 @@ static bool is_service_settled(const struct catalog *c, const struct service *s)
 {
     struct placement *p;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         if (node_is_alive(c, &p->row.node) &&
             (placement_is_moving(p) || !catalog_placed_instance(c, p)))
             return false;
     }
-    return service_running(c, s) <= service_wanted(c, s);
+    return service_count_running(c, s) <= service_wanted_count(c, s);
 }
 
 /* Moves the slot, if another host can run it. In the recorded reason, `why` follows the name of the old host. */
-static void move_slot(struct regroup_pass *l, struct service *s, const struct placement *p,
+static void move_slot(struct regroup_pass *pass, struct service *s, const struct placement *p,
                       struct buf *why)
 {
-    const struct catalog *c = &l->context->catalog;
+    const struct catalog *c = &pass->context->catalog;
     struct placement_row row = {.node = p->row.node, .instance = p->row.instance, .reasons_n = 1};
 
-    if (!place_target(l->place, l->context, l->turn, s, &p->slot, /* wanted= */ NULL, &row.to))
+    if (!place_pick_target(pass->place, pass->context, pass->turn, s, &p->slot, /* wanted= */ NULL,
+                           &row.to))
         return;
     const char *text = arena_printf(
-        l->tally.mem, "it moves to " BYTES_FMT ", since " BYTES_FMT " %s",
+        pass->tally.mem, "it moves to " BYTES_FMT ", since " BYTES_FMT " %s",
         BYTES_ARG(node_name(c, &row.to)), BYTES_ARG(node_name(c, &p->row.node)), buf_cstr(why));
     struct bytes reason = wire_text_clip(bytes_str(text), PLACEMENT_ROW_REASONS_MAX);
 
     row.reasons = &reason;
-    (void)place_write(l->context, l->turn, s, &p->slot, &row);
+    (void)place_write(pass->context, pass->turn, s, &p->slot, &row);
 }
 
 /* Moves the first slot that violates a rule. If no other host accepts that slot, none would accept the others. */
-static void fix_violation(struct regroup_pass *l, struct service *s)
+static void fix_violation(struct regroup_pass *pass, struct service *s)
 {
-    const struct catalog *c = &l->context->catalog;
+    const struct catalog *c = &pass->context->catalog;
     struct placement *p;
     struct buf why = {0};
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
-        const struct tally_host *h = tally_find(&l->tally, &p->row.node);
+        const struct tally_host *h = tally_find(&pass->tally, &p->row.node);
 
         if (!h || !h->conflict.other.len || !service_wants_slot(c, s, &p->slot))
             continue;
         const struct service *other = catalog_find(c, h->conflict.other);
 
-        l->violated = true;
+        pass->violated = true;
         colocation_print(&why, &h->conflict);
         if (other && is_service_settled(c, s) && is_service_settled(c, other))
-            move_slot(l, s, p, &why);
+            move_slot(pass, s, p, &why);
         break;
     }
     buf_deinit(&why);
@@ -81,22 +82,22 @@ static void fix_violation(struct regroup_pass *l, struct service *s)
 
 /* Among the hosts that only place.not_with excludes, returns the one with the fewest conflicting instances. Returns
  * NULL if there is none, or if some host is already eligible. */
-static const struct tally_host *find_host_to_free(struct regroup_pass *l, struct service *s)
+static const struct tally_host *find_host_to_free(struct regroup_pass *pass, struct service *s)
 {
-    const struct catalog *c = &l->context->catalog;
+    const struct catalog *c = &pass->context->catalog;
     struct vacancy v = {.service = s, .slot = slot_ordinal(0)};
     const struct tally_host *best = NULL;
 
-    for (size_t k = 0; k < l->tally.count; k++) {
-        const struct tally_host *h = &l->tally.hosts[k];
+    for (size_t k = 0; k < pass->tally.count; k++) {
+        const struct tally_host *h = &pass->tally.hosts[k];
         struct tally_host without = *h;
         const struct service *other = catalog_find(c, h->conflict.other);
 
         if (h->conflict.kind == AFFINITY_KIND_NOT_WITH && other &&
             regroup_can_move(service_spec(c, other)))
             without.conflict = (struct affinity_exclusion){0};
-        if (choice_evaluate(l->place, l->context, l->turn, &v, &without, /* holder= */ NULL) !=
-            CHOICE_FITS)
+        if (choice_evaluate(pass->place, pass->context, pass->turn, &v, &without,
+                            /* holder= */ NULL) != CHOICE_FITS)
             continue;
         if (!h->conflict.other.len)
             return NULL;
@@ -111,23 +112,24 @@ static bool is_unplaced(const struct catalog *c, const struct service *s)
 {
     struct placement *p;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         const struct instance *i = catalog_placed_instance(c, p);
         struct data_location data = hold_locate(c, p);
 
-        if ((i && (instance_done(i) || instance_healthy(c, i))) ||
+        if ((i && (instance_is_done(i) || instance_is_healthy(c, i))) ||
             node_is_restarting(c, &p->row.node) ||
             (hold_tracks_data(service_spec(c, s)) && !ulid_is_zero(&data.node)))
             return false;
     }
-    return !s->job && !service_every_host(s) && service_wanted(c, s) && !service_running(c, s);
+    return !s->job && !service_is_per_host(s) && service_wanted_count(c, s) &&
+           !service_count_running(c, s);
 }
 
-static void free_host_for(struct regroup_pass *l, struct service *s)
+static void free_host_for(struct regroup_pass *pass, struct service *s)
 {
-    const struct catalog *c = &l->context->catalog;
-    const struct tally_host *h = find_host_to_free(l, s);
+    const struct catalog *c = &pass->context->catalog;
+    const struct tally_host *h = find_host_to_free(pass, s);
     struct service *other = h ? catalog_find(c, h->conflict.other) : NULL;
     struct placement *p;
     struct buf why = {0};
@@ -136,48 +138,49 @@ static void free_host_for(struct regroup_pass *l, struct service *s)
         return;
     buf_printf(&why, "must be freed for " BYTES_FMT ", which has no other host",
                BYTES_ARG(s->row.name));
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(other))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(other))
     {
         if (ulid_equal(&p->row.node, &h->node)) {
-            move_slot(l, other, p, &why);
+            move_slot(pass, other, p, &why);
             break;
         }
     }
     buf_deinit(&why);
 }
 
-static void check_service(struct regroup_pass *l, struct service *s)
+static void check_service(struct regroup_pass *pass, struct service *s)
 {
-    const struct catalog *c = &l->context->catalog;
+    const struct catalog *c = &pass->context->catalog;
 
-    if (!s || !service_active(c, s))
+    if (!s || !service_is_active(c, s))
         return;
-    tally_service(&l->tally, c, s);
-    l->violated = l->violated || (service_wanted(c, s) && !service_running(c, s));
+    tally_select_service(&pass->tally, c, s);
+    pass->violated = pass->violated || (service_wanted_count(c, s) && !service_count_running(c, s));
     if (is_unplaced(c, s))
-        free_host_for(l, s);
+        free_host_for(pass, s);
     else if (regroup_can_move(service_spec(c, s)))
-        fix_violation(l, s);
+        fix_violation(pass, s);
 }
 
 /* Services that declare a rule move first. The services that it names move only if the declaring one does not. */
 static bool check_all_services(struct place *place, struct context *c, struct turn *t)
 {
     struct arena mem = {0};
-    struct regroup_pass l = {.place = place, .context = c, .turn = t, .tally.mem = &mem};
+    struct regroup_pass pass = {.place = place, .context = c, .turn = t, .tally.mem = &mem};
     const struct mention *m;
 
-    for (m = mentions_all_rules(&c->catalog); m; m = mentions_after(m))
-        check_service(&l, m->service);
-    for (m = mentions_all_rules(&c->catalog); m; m = mentions_after(m)) {
+    for (m = mentions_first_any_rule(&c->catalog); m; m = mentions_next_any(m))
+        check_service(&pass, m->service);
+    for (m = mentions_first_any_rule(&c->catalog); m; m = mentions_next_any(m)) {
         if (!mentions_next(m)) /* once for each name */
-            check_service(&l, catalog_find(&c->catalog, m->name));
+            check_service(&pass, catalog_find(&c->catalog, m->name));
     }
     arena_deinit(&mem);
-    return l.violated;
+    return pass.violated;
 }
 
-kith_time regroup_settle(struct place *place, struct regroup *r, struct context *c, struct turn *t)
+kith_time regroup_reconcile(struct place *place, struct regroup *r, struct context *c,
+                            struct turn *t)
 {
     if (!affinity_is_used(&c->catalog) || c->halting || c->leaving ||
         (r->generation == c->catalog.placement_version && !r->violated))
@@ -187,6 +190,6 @@ kith_time regroup_settle(struct place *place, struct regroup *r, struct context 
     r->next_check_us = t->now_us + REGROUP_INTERVAL;
     r->generation = c->catalog.placement_version;
     r->violated =
-        place_coordinates(&c->catalog, &(struct ulid){0}) && check_all_services(place, c, t);
+        coordinator_is_self(&c->catalog, &(struct ulid){0}) && check_all_services(place, c, t);
     return r->violated ? r->next_check_us : KITH_NEVER;
 }

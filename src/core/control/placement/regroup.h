@@ -25,6 +25,7 @@ struct regroup {         /* valid when zeroed */
  * left to the operator. */
 bool regroup_can_move(const struct service_spec *spec);
 /* Checks the rules if a check is due, and starts moves. Returns the next deadline. */
-kith_time regroup_settle(struct place *place, struct regroup *r, struct context *c, struct turn *t);
+kith_time regroup_reconcile(struct place *place, struct regroup *r, struct context *c,
+                            struct turn *t);
 
 #endif

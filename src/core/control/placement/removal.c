@@ -58,7 +58,8 @@ static void delete_name(struct context *c, struct turn *t, const struct ulid *id
         (void)context_delete(c, t, TABLE_ID_NAME, name, /* major= */ 0);
 }
 
-void removal_now(struct context *c, struct turn *t, const struct ulid *id, struct bytes name)
+void removal_delete_service(struct context *c, struct turn *t, const struct ulid *id,
+                            struct bytes name)
 {
     const struct service *s = catalog_get(&c->catalog, id);
     struct bytes old_name = {0};
@@ -66,7 +67,7 @@ void removal_now(struct context *c, struct turn *t, const struct ulid *id, struc
 
     if (s && s->known)
         edge_history_archive(&c->catalog, t, s);
-    if (s && catalog_named(&c->catalog, name) == s)
+    if (s && catalog_find_current(&c->catalog, name) == s)
         stack_row_delete(c, t, STACK_SERVICE, name);
     delete_name(c, t, id, name);
     while (names_next_of_renamed(&c->catalog, id, &old_name)) {
@@ -86,7 +87,7 @@ static void remove_all(struct context *c, struct turn *t, struct service *s)
 
     journal_add(t->journal, t->wall_us / KITH_MS, "service-removed", name,
                 "all of its instances have stopped");
-    removal_now(c, t, &id, name);
+    removal_delete_service(c, t, &id, name);
     arena_deinit(&mem);
 }
 
@@ -96,7 +97,7 @@ static bool is_remnant(const struct turn *t, const struct service *s)
     uint8_t key[2 * sizeof(s->id.b)];
 
     memcpy(key, s->id.b, sizeof(s->id.b));
-    memcpy(key + sizeof(s->id.b), service_applied(s).b, sizeof(s->id.b));
+    memcpy(key + sizeof(s->id.b), service_applied_version(s).b, sizeof(s->id.b));
     return state_is_deleted(t->state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)));
 }
 
@@ -107,7 +108,7 @@ static void mark_removed(struct context *c, struct turn *t, const struct service
     struct buf value = {0};
     struct ulid id = s->id;
 
-    row.spec = service_applied(s);
+    row.spec = service_applied_version(s);
     row.desired = DESIRED_REMOVED;
     service_row_encode(&value, &row);
     (void)context_put(c, t, TABLE_ID_SERVICE, ulid_bytes(&id), buf_bytes(&value), /* major= */ 0);
@@ -128,7 +129,7 @@ static void restore_name(struct context *c, struct turn *t, const struct service
     buf_deinit(&value);
 }
 
-bool removal_settle(struct place *place, struct context *c, struct turn *t, struct service *s)
+bool removal_reconcile(struct place *place, struct context *c, struct turn *t, struct service *s)
 {
     struct ulid id = s->id;
 
@@ -141,9 +142,9 @@ bool removal_settle(struct place *place, struct context *c, struct turn *t, stru
         restore_name(c, t, s);
         return false;
     }
-    if (state_clock_ahead(t->state)) /* nothing can be deleted yet */
-        place->at_us = kith_time_min(place->at_us, t->now_us + PLACE_RETRY);
-    else if (!service_running(&c->catalog, s))
+    if (state_is_clock_ahead(t->state)) /* nothing can be deleted yet */
+        place->recheck_us = kith_time_min(place->recheck_us, t->now_us + PLACE_RETRY);
+    else if (!service_count_running(&c->catalog, s))
         remove_all(c, t, s);
     else if (s->row.desired != DESIRED_REMOVED)
         mark_removed(c, t, s);

@@ -17,10 +17,11 @@ struct place;
 
 /* Called by the coordinator, even for a service known only from references in other rows. Returns true if the
  * service is unknown, removed or being removed; `s` may then have been freed. */
-bool removal_settle(struct place *place, struct context *c, struct turn *t, struct service *s);
+bool removal_reconcile(struct place *place, struct context *c, struct turn *t, struct service *s);
 
 /* Deletes all rows and names of a service, even if instances still run. `id` and `name` must not point into the
  * catalog. */
-void removal_now(struct context *c, struct turn *t, const struct ulid *id, struct bytes name);
+void removal_delete_service(struct context *c, struct turn *t, const struct ulid *id,
+                            struct bytes name);
 
 #endif

@@ -36,7 +36,8 @@ static void load_job(struct job *j, const struct context *c, const struct turn *
 
 static void schedule_check(struct place *place, const struct turn *t, kith_time in_us)
 {
-    place->runs_us = kith_time_min(place->runs_us, t->now_us + kith_time_min(in_us, RUNS_POLL));
+    place->job_check_us =
+        kith_time_min(place->job_check_us, t->now_us + kith_time_min(in_us, RUNS_POLL));
 }
 
 /* ---- the job's slot ---- */
@@ -80,12 +81,12 @@ static bool place_run(struct place *place, struct context *c, struct turn *t, st
                               .next_ms = j->next_ms,
                               .since_ms = run_ms};
 
-    tally_service(&tally, &c->catalog, j->service);
+    tally_select_service(&tally, &c->catalog, j->service);
     waiting_reserve(place, c, t, &own, &tally);
-    tally_service(&tally, &c->catalog, j->service);
+    tally_select_service(&tally, &c->catalog, j->service);
     if (j->placed) /* release the reservation on the host that did not start it */
         tally_remove(&tally, &j->placed->row.node, service_spec(&c->catalog, j->service));
-    const struct tally_host *h = choice_best(place, c, t, &v, &tally, &fitting);
+    const struct tally_host *h = choice_find_best(place, c, t, &v, &tally, &fitting);
 
     if (!h) {
         if (j->spec->kind != JOB_KIND_MANUAL)
@@ -206,8 +207,8 @@ static bool awaits_placement(const struct instance *i)
     return awaits;
 }
 
-static void place_at_holder(struct context *c, struct turn *t, struct job *j,
-                            const struct job_run *run)
+static void place_on_granted_host(struct context *c, struct turn *t, struct job *j,
+                                  const struct job_run *run)
 {
     struct bytes reason = bytes_str("it was granted the run");
     struct placement_row row = {.node = run->node,
@@ -280,7 +281,7 @@ static void track_placed_run(struct place *place, struct context *c, struct turn
         break;
     case RUN_IN_PROGRESS:
         if (run && !ulid_equal(&run->node, &p->row.node))
-            place_at_holder(c, t, j, run);
+            place_on_granted_host(c, t, j, run);
         break;
     }
 }
@@ -326,14 +327,14 @@ static bool is_due_once(const struct job *j, struct ulid *ret, int64_t *ret_ms)
 
 /* Places a `once` job's granted run on its host again, after an empty placement has overwritten the original.
  * Returns false if that is not needed. */
-static bool resume_once(struct context *c, struct turn *t, struct job *j, const struct ulid *id)
+static bool resume_once_job(struct context *c, struct turn *t, struct job *j, const struct ulid *id)
 {
     const struct job_run *run = j->spec->kind == JOB_KIND_ONCE ? claims_find(&j->claims, id) : NULL;
 
     if (!run || !node_is_alive(&c->catalog, &run->node) ||
         !awaits_placement(catalog_instance(&c->catalog, &run->node, id)))
         return false;
-    place_at_holder(c, t, j, run);
+    place_on_granted_host(c, t, j, run);
     return true;
 }
 
@@ -348,7 +349,8 @@ static void start_due_run(struct place *place, struct context *c, struct turn *t
         (void)place_run(place, c, t, j, &run, run_ms, "it was applied");
         return;
     }
-    if (resume_once(c, t, j, &run) || zones_get(&c->zones, t, j->spec->zone, &tz) != ZONES_KNOWN)
+    if (resume_once_job(c, t, j, &run) ||
+        zones_get(&c->zones, t, j->spec->zone, &tz) != ZONES_KNOWN)
         return;
     schedule_compute(j->spec, tz, ulid_ms(&j->service->id), watermark_ms(j), j->now_ms, &schedule);
     if (schedule.next_ms != INT64_MAX) {
@@ -368,14 +370,14 @@ static void start_due_run(struct place *place, struct context *c, struct turn *t
         (void)place_run(place, c, t, j, &run, schedule.due_ms, "its scheduled time has come");
 }
 
-void runs_settle(struct place *place, struct context *c, struct turn *t, struct service *s)
+void runs_reconcile(struct place *place, struct context *c, struct turn *t, struct service *s)
 {
     struct job j;
 
     load_job(&j, c, t, s);
     if (j.placed && !ulid_is_zero(&j.placed->row.node))
         track_placed_run(place, c, t, &j);
-    else if (!service_running(&c->catalog, s))
+    else if (!service_count_running(&c->catalog, s))
         start_due_run(place, c, t, &j);
     else
         schedule_check(place, t, RUNS_POLL);
@@ -388,16 +390,16 @@ int64_t runs_next_ms(struct context *c, struct turn *t, const struct service *s)
     struct schedule schedule = {.next_ms = INT64_MAX};
     const struct tz *tz;
 
-    if (spec && service_active(&c->catalog, s) &&
+    if (spec && service_is_active(&c->catalog, s) &&
         zones_get(&c->zones, t, spec->job.zone, &tz) == ZONES_KNOWN)
         schedule_compute(&spec->job, tz, ulid_ms(&s->id), /* after_ms= */ INT64_MAX,
                          t->wall_us / KITH_MS, &schedule);
     return schedule.next_ms == INT64_MAX ? 0 : schedule.next_ms;
 }
 
-bool runs_wait_for_data(const struct catalog *c, const struct service *s, struct ulid *ret)
+bool runs_is_waiting_for_data(const struct catalog *c, const struct service *s, struct ulid *ret)
 {
-    const struct placement *p = service_placements(s);
+    const struct placement *p = service_first_placement(s);
 
     *ret = hold_locate(c, p).node;
     return p && p->row.waits_ms && service_spec(c, s)->data == DATA_KIND_STATE &&
@@ -423,7 +425,7 @@ const char *runs_start(struct place *place, struct context *c, struct turn *t, s
 
     *ret = claims_run_id(&s->id, run_ms);
     if ((j.placed && !ulid_is_zero(&j.placed->row.node) && !has_ended(c, &j)) ||
-        service_running(&c->catalog, s))
+        service_count_running(&c->catalog, s))
         why = "a run is in progress: another one can start when it has finished";
     else if (!place_run(place, c, t, &j, ret, run_ms, "a user requested the run"))
         why = "no host can run it now";

@@ -26,7 +26,7 @@
 struct context;
 
 /* Called by the coordinator of an active job. Lowers place->job_check_us to the next deadline. */
-void runs_settle(struct place *place, struct context *c, struct turn *t, struct service *s);
+void runs_reconcile(struct place *place, struct context *c, struct turn *t, struct service *s);
 
 /* Starts a run of an active job now. Any host may call this. Returns NULL if the run was placed, or else an error
  * message for the user. */
@@ -37,6 +37,6 @@ const char *runs_start(struct place *place, struct context *c, struct turn *t, s
 int64_t runs_next_ms(struct context *c, struct turn *t, const struct service *s);
 
 /* Whether a due run is waiting for an absent host that has the job's data. Stores that host in *ret. */
-bool runs_wait_for_data(const struct catalog *c, const struct service *s, struct ulid *ret);
+bool runs_is_waiting_for_data(const struct catalog *c, const struct service *s, struct ulid *ret);
 
 #endif

@@ -4,10 +4,10 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/placement/runs.h"
 
-uint32_t service_health_missing(const struct catalog *c, const struct service *s)
+uint32_t service_count_missing(const struct catalog *c, const struct service *s)
 {
-    uint32_t wanted = service_wanted(c, s);
-    uint32_t filled = service_serving(c, s) + service_count_done(s, /* well= */ true);
+    uint32_t wanted = service_wanted_count(c, s);
+    uint32_t filled = service_count_serving(c, s) + service_count_done(s, /* well= */ true);
 
     return filled < wanted ? wanted - filled : 0;
 }
@@ -21,13 +21,13 @@ static bool last_run_failed(const struct catalog *c, const struct service *s)
 
     INSTANCES_FOREACH (i, service_instances(s)) {
         struct arena mem = {0};
-        const struct instance_row *says = instance_decode(i, &mem);
-        bool lost = instance_state_has_process(says->state) &&
+        const struct instance_row *reported = instance_decode(i, &mem);
+        bool lost = instance_state_has_process(reported->state) &&
                     !node_is_alive(c, instance_node(i)) && !node_is_restarting(c, instance_node(i));
 
-        if (says->run_ms > last_ms && (says->done || lost)) {
-            last_ms = says->run_ms;
-            failed = lost || says->exit_status != 0;
+        if (reported->run_ms > last_ms && (reported->done || lost)) {
+            last_ms = reported->run_ms;
+            failed = lost || reported->exit_status != 0;
         }
         arena_deinit(&mem);
     }
@@ -37,7 +37,7 @@ static bool last_run_failed(const struct catalog *c, const struct service *s)
 static bool has_active_dependent(const struct catalog *c, const struct service *s)
 {
     for (const struct mention *m = mentions_first(c, s->row.name); m; m = mentions_next(m)) {
-        if (m->service != s && service_active(c, m->service) && service_needs(c, m->service, s))
+        if (m->service != s && service_is_active(c, m->service) && service_needs(c, m->service, s))
             return true;
     }
     return false;
@@ -49,19 +49,19 @@ enum service_condition service_health_condition(const struct catalog *c, const s
 
     if (s->row.desired == DESIRED_REMOVED)
         return SERVICE_CONDITION_REMOVING;
-    if (!service_active(c, s))
-        return service_running(c, s) ? SERVICE_CONDITION_STOPPING : SERVICE_CONDITION_STOPPED;
+    if (!service_is_active(c, s))
+        return service_count_running(c, s) ? SERVICE_CONDITION_STOPPING : SERVICE_CONDITION_STOPPED;
     if (s->job)
-        return last_run_failed(c, s) || runs_wait_for_data(c, s, &holder)
+        return last_run_failed(c, s) || runs_is_waiting_for_data(c, s, &holder)
                    ? SERVICE_CONDITION_FAILED
                    : SERVICE_CONDITION_HEALTHY;
-    uint32_t wanted = service_wanted(c, s), missing = service_health_missing(c, s);
+    uint32_t wanted = service_wanted_count(c, s), missing = service_count_missing(c, s);
 
     if (missing)
         return missing < wanted ? SERVICE_CONDITION_DEGRADED : SERVICE_CONDITION_DOWN;
     if (wanted && service_count_done(s, /* well= */ true) >= wanted)
         return SERVICE_CONDITION_COMPLETED;
-    if (!wanted && !s->scaled && !service_every_host(s) && has_active_dependent(c, s))
+    if (!wanted && !s->autoscaled && !service_is_per_host(s) && has_active_dependent(c, s))
         return SERVICE_CONDITION_SCALED_TO_ZERO;
     return SERVICE_CONDITION_HEALTHY;
 }

@@ -10,7 +10,7 @@
 #include "core/wire/gen/client.h"
 
 /* The number of desired slots whose instance neither serves nor has completed. */
-uint32_t service_health_missing(const struct catalog *c, const struct service *s);
+uint32_t service_count_missing(const struct catalog *c, const struct service *s);
 
 enum service_condition service_health_condition(const struct catalog *c, const struct service *s);
 

@@ -14,7 +14,7 @@ static struct placement_move move_of(const struct placement_row *row, int64_t at
     return ret;
 }
 
-struct placement_move slot_moves_first(const struct placement *p)
+struct placement_move slot_moves_make_first(const struct placement *p)
 {
     struct row stored;
 
@@ -22,7 +22,7 @@ struct placement_move slot_moves_first(const struct placement *p)
     return move_of(&p->row, hlc_wall_us(stored.version.minor) / KITH_MS);
 }
 
-static struct ulid drain_command(const struct state *state, const struct ulid *node)
+static struct ulid find_drain_command(const struct state *state, const struct ulid *node)
 {
     struct arena mem = {0};
     const char *key = arena_printf(&mem, DRAINED_PREFIX "%s", ulid_text(node).s);
@@ -44,7 +44,7 @@ static struct ulid cause_of(const struct context *c, const struct turn *t, const
     if (!previous || ulid_is_zero(&previous->row.node) || ulid_is_zero(&row->node))
         return version_last_change(t->state, &s->id).command;
     if (drains_has(&c->drains, &previous->row.node))
-        return drain_command(t->state, &previous->row.node);
+        return find_drain_command(t->state, &previous->row.node);
     if (ulid_equal(&previous->row.instance, &row->instance))
         return previous->row.cause;
     const struct instance *i = catalog_placed_instance(&c->catalog, previous);
@@ -55,9 +55,9 @@ static struct ulid cause_of(const struct context *c, const struct turn *t, const
     return renews ? s->row.command : (struct ulid){0};
 }
 
-void slot_moves_next(const struct context *c, const struct turn *t, const struct service *s,
-                     const struct placement *previous, struct placement_row *row,
-                     struct placement_move storage[PLACEMENT_ROW_MOVES_MAX_ITEMS])
+void slot_moves_update(const struct context *c, const struct turn *t, const struct service *s,
+                       const struct placement *previous, struct placement_row *row,
+                       struct placement_move storage[PLACEMENT_ROW_MOVES_MAX_ITEMS])
 {
     if (ulid_is_zero(&row->cause))
         row->cause = s->job ? s->row.command : cause_of(c, t, s, previous, row);
@@ -68,7 +68,7 @@ void slot_moves_next(const struct context *c, const struct turn *t, const struct
     uint32_t n = 0;
 
     if (!old->moves_n) /* preserve the first placement, whose row is being overwritten */
-        storage[n++] = slot_moves_first(previous);
+        storage[n++] = slot_moves_make_first(previous);
     for (uint32_t k = !stays && old->moves_n == PLACEMENT_ROW_MOVES_MAX_ITEMS; k < old->moves_n;
          k++)
         storage[n++] = old->moves[k];

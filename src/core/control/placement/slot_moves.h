@@ -8,11 +8,11 @@
 #include "core/control/common/context.h"
 
 /* Sets row->cause unless it is already set, and row->moves, which then points into `storage`. */
-void slot_moves_next(const struct context *c, const struct turn *t, const struct service *s,
-                     const struct placement *previous, struct placement_row *row,
-                     struct placement_move storage[PLACEMENT_ROW_MOVES_MAX_ITEMS]);
+void slot_moves_update(const struct context *c, const struct turn *t, const struct service *s,
+                       const struct placement *previous, struct placement_row *row,
+                       struct placement_move storage[PLACEMENT_ROW_MOVES_MAX_ITEMS]);
 
 /* Synthesizes the first history entry for a placement that has no list. */
-struct placement_move slot_moves_first(const struct placement *p);
+struct placement_move slot_moves_make_first(const struct placement *p);
 
 #endif

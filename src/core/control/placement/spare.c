@@ -5,7 +5,7 @@
 /* Whether the instance is healthy and could take over any numbered slot. */
 static bool is_reassignable(const struct catalog *c, const struct instance *i)
 {
-    return instance_healthy(c, i) && node_is_alive(c, instance_node(i)) && !i->given_up &&
+    return instance_is_healthy(c, i) && node_is_alive(c, instance_node(i)) && !i->given_up &&
            i->slot_len == SLOT_ORDINAL_LEN;
 }
 
@@ -16,14 +16,14 @@ static bool is_spare(const struct catalog *c, const struct instance *i)
     const struct placement *p = catalog_placement(i->service, &slot);
     const struct instance *other = p ? catalog_placed_instance(c, p) : NULL;
 
-    return is_reassignable(c, i) && other && other != i && instance_healthy(c, other);
+    return is_reassignable(c, i) && other && other != i && instance_is_healthy(c, other);
 }
 
 static const struct instance *first_reassignable(const struct catalog *c, const struct service *s,
                                                  const struct slot *slot)
 {
     const struct sorted_list *all = service_instances(s);
-    struct sorted_list_pos at = instances_of_slot(all, slot);
+    struct sorted_list_pos at = instances_seek_slot(all, slot);
     const struct instance *i;
 
     while ((i = sorted_list_at(all, at)) != NULL && instance_is_in_slot(i, slot)) {
@@ -40,7 +40,7 @@ const struct instance *spare_find(const struct catalog *c, const struct service 
     const struct service_spec *spec = service_spec(c, s);
     const struct instance *i;
 
-    if (spec_uses(spec, "slot") || hold_is_stateful(spec) ||
+    if (spec_uses_variable(spec, "slot") || hold_is_stateful(spec) ||
         (spec && spec->partition != PARTITION_AVAILABLE))
         return NULL;
     if (from)
@@ -59,12 +59,12 @@ static bool is_done(const struct catalog *c, const struct service *s, const stru
     const struct placement *p = catalog_placement(s, slot);
     const struct instance *i = p ? catalog_placed_instance(c, p) : NULL;
 
-    return i && instance_done(i);
+    return i && instance_is_done(i);
 }
 
 bool spare_find_target(const struct catalog *c, const struct service *s, struct slot *ret)
 {
-    uint32_t wanted = service_every_host(s) ? 0 : service_wanted(c, s);
+    uint32_t wanted = service_is_per_host(s) ? 0 : service_wanted_count(c, s);
 
     for (uint32_t k = 0; k < wanted; k++) {
         *ret = slot_ordinal(k);

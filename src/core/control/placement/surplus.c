@@ -31,8 +31,8 @@ static bool reassign_to_lower_slot(struct context *c, struct turn *t, struct ser
 }
 
 /* Searches downwards from `p` for a slot that is placed but not wanted. Returns NULL if there is none. */
-static struct placement *highest_surplus(const struct catalog *c, const struct service *s,
-                                         struct placement *p)
+static struct placement *find_highest_surplus(const struct catalog *c, const struct service *s,
+                                              struct placement *p)
 {
     while (p && (ulid_is_zero(&p->row.node) || service_wants_slot(c, s, &p->slot)))
         p = TREE_PREV(placement_tree, &s->placements, p);
@@ -45,7 +45,7 @@ void surplus_withdraw(struct context *c, struct turn *t, struct service *s)
     bool written = true, has_gaps = true;
 
     s->due->out_of_range = false;
-    while (written && (p = highest_surplus(&c->catalog, s, p)) != NULL) {
+    while (written && (p = find_highest_surplus(&c->catalog, s, p)) != NULL) {
         struct slot slot = p->slot;
 
         has_gaps = has_gaps && reassign_to_lower_slot(c, t, s, &slot);

@@ -7,25 +7,25 @@
 
 static void schedule_recheck(struct place *p, kith_time at_us)
 {
-    p->at_us = kith_time_min(p->at_us, at_us);
+    p->recheck_us = kith_time_min(p->recheck_us, at_us);
 }
 
-void vacancy_joined(struct place *p, const struct turn *t)
+void vacancy_on_member_joined(struct place *p, const struct turn *t)
 {
-    if (t->now_us >= p->joined_us + PLACE_HOLD)
-        p->joining_from_us = t->now_us;
-    p->joined_us = t->now_us;
-    p->joined_ms = t->wall_us / KITH_MS;
-    p->contests_n = 0;
+    if (t->now_us >= p->last_join_us + PLACE_JOIN_DELAY)
+        p->first_join_us = t->now_us;
+    p->last_join_us = t->now_us;
+    p->last_join_ms = t->wall_us / KITH_MS;
+    p->conflicts_n = 0;
 }
 
 /* Just after a join, this host may lack rows that others have. Services created since the join are exempt. */
-static bool is_on_hold(struct place *p, const struct turn *t, const struct vacancy *v)
+static bool is_in_join_delay(struct place *p, const struct turn *t, const struct vacancy *v)
 {
     kith_time until_us =
-        kith_time_min(p->joined_us + PLACE_HOLD, p->joining_from_us + PLACE_HOLD_MAX);
+        kith_time_min(p->last_join_us + PLACE_JOIN_DELAY, p->first_join_us + PLACE_JOIN_DELAY_MAX);
 
-    if (t->now_us >= until_us || ulid_ms(&v->service->id) > p->joined_ms)
+    if (t->now_us >= until_us || ulid_ms(&v->service->id) > p->last_join_ms)
         return false;
     schedule_recheck(p, until_us);
     return true;
@@ -33,10 +33,10 @@ static bool is_on_hold(struct place *p, const struct turn *t, const struct vacan
 
 /* ---- conflicts between coordinators ---- */
 
-static struct contest *find_contest(const struct place *p, const struct vacancy *v)
+static struct slot_conflict *find_conflict(const struct place *p, const struct vacancy *v)
 {
-    for (size_t k = 0; k < p->contests_n; k++) {
-        struct contest *c = &p->contests[k];
+    for (size_t k = 0; k < p->conflicts_n; k++) {
+        struct slot_conflict *c = &p->conflicts[k];
 
         if (ulid_equal(&c->service, &v->service->id) && slot_compare(&c->slot, &v->slot) == 0)
             return c;
@@ -44,17 +44,17 @@ static struct contest *find_contest(const struct place *p, const struct vacancy 
     return NULL;
 }
 
-void vacancy_contest(struct place *p, const struct vacancy *v)
+void vacancy_record_override(struct place *p, const struct vacancy *v)
 {
-    struct contest *c = find_contest(p, v);
+    struct slot_conflict *c = find_conflict(p, v);
 
-    if (!c && p->contests_n < CONTESTS_MAX) {
-        p->contests = mem_grow(p->contests, p->contests_n + 1, sizeof(*p->contests));
-        c = &p->contests[p->contests_n++];
-        *c = (struct contest){.service = v->service->id, .slot = v->slot};
+    if (!c && p->conflicts_n < SLOT_CONFLICTS_MAX) {
+        p->conflicts = mem_grow(p->conflicts, p->conflicts_n + 1, sizeof(*p->conflicts));
+        c = &p->conflicts[p->conflicts_n++];
+        *c = (struct slot_conflict){.service = v->service->id, .slot = v->slot};
     }
-    if (c && c->times < CONTEST_MAX)
-        c->times++;
+    if (c && c->overrides < OVERRIDE_DOUBLINGS_MAX)
+        c->overrides++;
 }
 
 static kith_time decided_us(const struct placement *p)
@@ -67,11 +67,11 @@ static kith_time decided_us(const struct placement *p)
 
 /* Whether another coordinator decided too recently to be overridden. Without this delay, two coordinators that
  * disagree would overwrite each other as fast as rows replicate. */
-static bool is_contested(struct place *p, const struct catalog *c, const struct turn *t,
-                         const struct vacancy *v, unsigned doublings)
+static bool is_in_override_delay(struct place *p, const struct catalog *c, const struct turn *t,
+                                 const struct vacancy *v, unsigned doublings)
 {
     const struct placement *previous = v->previous;
-    kith_time wait_us = PLACE_CONTEST << doublings;
+    kith_time wait_us = PLACE_OVERRIDE_DELAY << doublings;
 
     if (!previous || ulid_is_zero(&previous->row.node) ||
         ulid_equal(&previous->row.coordinator, &c->self))
@@ -93,7 +93,7 @@ static enum port_reach probe_instance(struct place *p, struct turn *t, const str
                                       const struct instance *i, bool has_check, bool *ret_sure)
 {
     enum port_reach host_result =
-        lost_probe_port(&p->lost, t, host, (struct bytes){0}, /* port= */ 0, &p->at_us);
+        lost_probe_port(&p->lost, t, host, (struct bytes){0}, /* port= */ 0, &p->recheck_us);
     const struct lost_host *lost = lost_find(&p->lost, &host->id);
     struct arena mem = {0};
 
@@ -104,7 +104,7 @@ static enum port_reach probe_instance(struct place *p, struct turn *t, const str
         return host_result;
     const struct instance_row *reported = instance_decode(i, &mem);
     enum port_reach port_result =
-        lost_probe_port(&p->lost, t, host, reported->addr, reported->ports[0].port, &p->at_us);
+        lost_probe_port(&p->lost, t, host, reported->addr, reported->ports[0].port, &p->recheck_us);
 
     arena_deinit(&mem);
     *ret_sure = port_result == REACH_REFUSED && (has_check || !host->restarting);
@@ -138,7 +138,7 @@ static bool is_instance_lost(struct place *p, const struct catalog *c, struct tu
         break;
     default:
         v->why = "its host is gone";
-        until_us = lost_is_half_alive(&p->lost, t, c->members, &host->id, &p->at_us)
+        until_us = lost_is_half_alive(&p->lost, t, c->members, &host->id, &p->recheck_us)
                        ? t->now_us
                        : lost_us + VACANCY_MINORITY_WAIT;
         break;
@@ -152,7 +152,7 @@ static bool is_instance_lost(struct place *p, const struct catalog *c, struct tu
 static bool serves_other_slot(const struct catalog *c, const struct instance *i,
                               const struct slot *slot)
 {
-    return i && !instance_is_in_slot(i, slot) && instance_placed(c, i);
+    return i && !instance_is_in_slot(i, slot) && instance_is_placed(c, i);
 }
 
 kith_time vacancy_report_wait(const struct place *p, kith_time age_us, kith_time now_us)
@@ -171,7 +171,7 @@ static bool is_report_overdue(struct place *p, const struct turn *t, struct vaca
 {
     kith_time wait_us = vacancy_report_wait(p, t->wall_us - decided_us(v->previous), t->now_us);
 
-    if (v->slot.len == SLOT_NODE_LEN || is_on_hold(p, t, v))
+    if (v->slot.len == SLOT_NODE_LEN || is_in_join_delay(p, t, v))
         return false;
     if (wait_us > 0) {
         schedule_recheck(p, t->now_us + wait_us);
@@ -234,12 +234,12 @@ static bool has_lease_expired(struct place *p, const struct catalog *c, const st
 {
     const struct service_spec *spec = service_spec(c, v->service);
     const struct observed_lease *lease = leases_find(&c->leases, &v->service->id, &v->slot);
-    kith_time over_us = lease_expiry_us(lease);
+    kith_time expiry_us = lease_expiry_us(lease);
 
     if (!lease || !spec || spec->partition != PARTITION_QUORUM)
         return false;
-    if (t->now_us < over_us) {
-        schedule_recheck(p, over_us);
+    if (t->now_us < expiry_us) {
+        schedule_recheck(p, expiry_us);
         return false;
     }
     v->why = "its lease was not renewed";
@@ -250,7 +250,7 @@ static bool has_lease_expired(struct place *p, const struct catalog *c, const st
 static bool has_failed_over(const struct catalog *c, struct vacancy *v)
 {
     const struct volume *volume =
-        c->volumes.pooled ? volumes_anchor(c, service_spec(c, v->service)) : NULL;
+        c->volumes.pooled_n ? volumes_find_anchor(c, service_spec(c, v->service)) : NULL;
 
     if (!volume || !volume_is_pooled(volume) || ulid_equal(&volume->home, &v->previous->row.node))
         return false;
@@ -258,21 +258,23 @@ static bool has_failed_over(const struct catalog *c, struct vacancy *v)
     return true;
 }
 
-static bool is_free(struct place *p, const struct catalog *c, struct turn *t, struct vacancy *v)
+static bool is_slot_free(struct place *p, const struct catalog *c, struct turn *t,
+                         struct vacancy *v)
 {
     const struct placement *previous = v->previous;
 
     if (!previous || ulid_is_zero(&previous->row.node)) {
         v->why = "the slot is new";
-        return !is_on_hold(p, t, v);
+        return !is_in_join_delay(p, t, v);
     }
     const struct member *host = members_get(c->members, &previous->row.node);
     const struct instance *i = catalog_placed_instance(c, previous);
 
-    if (i && instance_done(i))
+    if (i && instance_is_done(i))
         return false;
-    const struct volume *anchor =
-        p->avoids.count && c->volumes.count ? volumes_anchor(c, service_spec(c, v->service)) : NULL;
+    const struct volume *anchor = p->avoids.count && c->volumes.count
+                                      ? volumes_find_anchor(c, service_spec(c, v->service))
+                                      : NULL;
 
     if (anchor && !ulid_equal(&anchor->home, &previous->row.node))
         avoid_clear(&p->avoids, previous, &anchor->home);
@@ -284,7 +286,7 @@ static bool is_free(struct place *p, const struct catalog *c, struct turn *t, st
     if (node_is_alive(c, &previous->row.node))
         return is_slot_released(p, t, i, v) &&
                (v->slot.len != SLOT_NODE_LEN || i->state == INSTANCE_STATE_REFUSED);
-    if (v->slot.len == SLOT_NODE_LEN || is_on_hold(p, t, v))
+    if (v->slot.len == SLOT_NODE_LEN || is_in_join_delay(p, t, v))
         return false;
     v->why = "its host left";
     return !host || !host->row || host->forgotten || host->state == MEMBER_STATE_LEFT ||
@@ -298,7 +300,7 @@ static bool waits_for_data(struct place *p, const struct catalog *c, const struc
 {
     struct ulid holder;
 
-    return hold_bound_host(c, &p->lost, t, v->service, v->previous, &holder, &p->at_us) &&
+    return hold_find_bound_host(c, &p->lost, t, v->service, v->previous, &holder, &p->recheck_us) &&
            !node_is_alive(c, &holder);
 }
 
@@ -307,7 +309,7 @@ static bool waits_for_data(struct place *p, const struct catalog *c, const struc
 static const struct instance *find_on_move_target(const struct vacancy *v)
 {
     const struct sorted_list *all = service_instances(v->service);
-    struct sorted_list_pos at = instances_of_slot(all, &v->slot);
+    struct sorted_list_pos at = instances_seek_slot(all, &v->slot);
     const struct instance *i;
 
     if (!v->previous || !placement_is_moving(v->previous))
@@ -335,9 +337,10 @@ static const struct instance *find_resumable(struct place *p, const struct catal
 
     if (age_us < 0 || age_us >= stopping_policy(spec).after_ms * KITH_MS)
         return NULL;
-    i = stopping_find(c, v->service, &v->slot);
-    if (!i || (hold_bound_host(c, &p->lost, t, v->service, v->previous, &holder, &p->at_us) &&
-               !ulid_equal(&holder, instance_node(i))))
+    i = stopping_find_reusable(c, v->service, &v->slot);
+    if (!i ||
+        (hold_find_bound_host(c, &p->lost, t, v->service, v->previous, &holder, &p->recheck_us) &&
+         !ulid_equal(&holder, instance_node(i))))
         return NULL;
     v->why = "it keeps running: the slot is wanted again";
     return i;
@@ -356,21 +359,22 @@ static bool is_handed_over(const struct catalog *c, const struct placement *prev
 void vacancy_evaluate(struct place *p, const struct catalog *c, struct turn *t, struct vacancy *v)
 {
     const struct instance *running = slot_best_instance(c, v->service, &v->slot);
-    const struct contest *contest;
+    const struct slot_conflict *conflict;
 
     v->kind = VACANCY_NONE;
-    if (running && !running->given_up && !hold_has_moved_on(v->previous, running)) {
+    if (running && !running->given_up && !hold_has_data_moved(v->previous, running)) {
         if (is_handed_over(c, v->previous) ||
             (v->previous && ulid_equal(&v->previous->row.instance, instance_id(running))))
             return;
-        contest = find_contest(p, v);
+        conflict = find_conflict(p, v);
         v->running = running;
         v->why = "it runs there, and is healthy or older than the other instances of its slot";
-        if (!is_on_hold(p, t, v) && !is_contested(p, c, t, v, contest ? contest->times : 0))
+        if (!is_in_join_delay(p, t, v) &&
+            !is_in_override_delay(p, c, t, v, conflict ? conflict->overrides : 0))
             v->kind = VACANCY_RUNNING;
         return;
     }
-    if (!is_free(p, c, t, v) || is_contested(p, c, t, v, 0))
+    if (!is_slot_free(p, c, t, v) || is_in_override_delay(p, c, t, v, 0))
         return;
     if (!waits_for_data(p, c, t, v)) {
         v->kind = VACANCY_FREE;

@@ -42,25 +42,25 @@
 #include "core/control/placement/rank.h"
 #include "core/control/placement/version_check.h"
 
-/* Decisions are deferred this long after a member joins; see vacancy_joined(). */
-#define PLACE_HOLD     (1 * KITH_SEC)
-#define PLACE_HOLD_MAX (5 * KITH_SEC) /* limit of that delay while members keep joining */
+/* Decisions are deferred this long after a member joins; see vacancy_on_member_joined(). */
+#define PLACE_JOIN_DELAY     (1 * KITH_SEC)
+#define PLACE_JOIN_DELAY_MAX (5 * KITH_SEC) /* limit of that delay while members keep joining */
 /* Initial delay before overriding another coordinator's decision, from that decision's timestamp. */
-#define PLACE_CONTEST         (1 * KITH_SEC)
-#define CONTEST_MAX           6 /* doublings of PLACE_CONTEST, to 64 s */
-#define CONTESTS_MAX          1024
-#define VACANCY_RETURN_WAIT   (60 * KITH_SEC)
-#define VACANCY_MINORITY_WAIT (30 * KITH_SEC) /* partition: available */
-#define VACANCY_REPORT_WAIT   (15 * KITH_SEC)
-#define VACANCY_SURGE_WAIT    (5 * KITH_MIN)
-#define VACANCY_ROUND_TRIP    (1 * KITH_SEC)  /* round trip of a placement to its host */
-#define VACANCY_PROPAGATION   (250 * KITH_MS) /* time for a placement to reach its host */
+#define PLACE_OVERRIDE_DELAY   (1 * KITH_SEC)
+#define OVERRIDE_DOUBLINGS_MAX 6 /* doublings of PLACE_OVERRIDE_DELAY, to 64 s */
+#define SLOT_CONFLICTS_MAX     1024
+#define VACANCY_RETURN_WAIT    (60 * KITH_SEC)
+#define VACANCY_MINORITY_WAIT  (30 * KITH_SEC) /* partition: available */
+#define VACANCY_REPORT_WAIT    (15 * KITH_SEC)
+#define VACANCY_SURGE_WAIT     (5 * KITH_MIN)
+#define VACANCY_ROUND_TRIP     (1 * KITH_SEC)  /* round trip of a placement to its host */
+#define VACANCY_PROPAGATION    (250 * KITH_MS) /* time for a placement to reach its host */
 
 /* How often this host has overridden other coordinators' decisions for a slot. */
-struct contest {
+struct slot_conflict {
     struct ulid service;
     struct slot slot;
-    unsigned times;
+    unsigned overrides;
 };
 
 /* The scheduler's local state. */
@@ -70,18 +70,19 @@ struct place { /* valid when zeroed */
     struct canaries canaries;
     struct tally tally; /* cached across turns, allocated in tally_mem */
     struct arena tally_mem;
-    struct contest *contests;
-    size_t contests_n;
-    kith_time joined_us;       /* when a member last became alive, or this daemon started */
-    int64_t joined_ms;         /* last_join_us by the wall clock */
-    kith_time joining_from_us; /* start of the current burst of joins */
-    kith_time at_us;           /* when to recheck all services */
-    kith_time runs_us;         /* when to recheck jobs; KITH_NEVER if there are none */
-    kith_time surge_until_us; /* end of the current burst of instance starts; see control_surge() */
-    kith_time filled_us;      /* time of the turn that `filled` refers to */
-    uint32_t filled;          /* slots that got a host in this turn */
-    uint32_t failed_fills;    /* consecutive slots of the current service that found no host */
-    bool no_spare;            /* the current service has no spare instance */
+    struct slot_conflict *conflicts;
+    size_t conflicts_n;
+    kith_time last_join_us;  /* when a member last became alive, or this daemon started */
+    int64_t last_join_ms;    /* last_join_us by the wall clock */
+    kith_time first_join_us; /* start of the current burst of joins */
+    kith_time recheck_us;    /* when to recheck all services */
+    kith_time job_check_us;  /* when to recheck jobs; KITH_NEVER if there are none */
+    kith_time
+        surge_until_us; /* end of the current burst of instance starts; see control_on_report_surge() */
+    kith_time filled_us;   /* time of the turn that `filled` refers to */
+    uint32_t filled;       /* slots that got a host in this turn */
+    uint32_t failed_fills; /* consecutive slots of the current service that found no host */
+    bool no_spare;         /* the current service has no spare instance */
 };
 
 /* How much longer a live host has to report on an instance that was placed `age_us` ago; 0 after the timeout. */
@@ -111,9 +112,10 @@ struct vacancy {
 /* Fills in *v. The caller sets `service`, `slot` and `previous`. */
 void vacancy_evaluate(struct place *p, const struct catalog *c, struct turn *t, struct vacancy *v);
 /* Call before overriding another coordinator's decision for a filled slot, to increase the backoff. */
-void vacancy_contest(struct place *p, const struct vacancy *v);
+void vacancy_record_override(struct place *p, const struct vacancy *v);
 
-/* Call when a member becomes alive or this host rejoins. Defers decisions for PLACE_HOLD, while missing rows arrive. */
-void vacancy_joined(struct place *p, const struct turn *t);
+/* Call when a member becomes alive or this host rejoins. Defers decisions for PLACE_JOIN_DELAY, while missing rows
+ * arrive. */
+void vacancy_on_member_joined(struct place *p, const struct turn *t);
 
 #endif

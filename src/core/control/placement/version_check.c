@@ -68,7 +68,7 @@ static void write_verdict(struct context *c, struct turn *t, const struct servic
 
     row.why = wire_text_clip(row.why, VERSION_ROW_WHY_MAX);
     row.at_ms = t->wall_us / KITH_MS;
-    version_key(&key, &s->id, &s->row.spec);
+    version_append_key(&key, &s->id, &s->row.spec);
     version_row_encode(&value, &row);
     (void)context_put(c, t, TABLE_ID_VERSION, buf_bytes(&key), buf_bytes(&value), /* major= */ 0);
     buf_deinit(&key);
@@ -129,20 +129,21 @@ static bool is_crash_looping(const struct service_spec *spec, struct version_can
     return spec->stack.name.len && exits - canary->initial_exits >= VERSION_CHECK_EXITS;
 }
 
-static kith_time rollback_us(const struct service_spec *spec)
+static kith_time rollback_timeout_us(const struct service_spec *spec)
 {
     return spec->rollback_ms ? spec->rollback_ms * KITH_MS : VERSION_CHECK_ROLLBACK;
 }
 
-static kith_time rollback_at(const struct service_spec *spec, struct version_canary *canary,
-                             const struct instance *candidate)
+static kith_time rollback_deadline_us(const struct service_spec *spec,
+                                      struct version_canary *canary,
+                                      const struct instance *candidate)
 {
     if (spec->rollback_ms == UINT32_MAX)
         return KITH_NEVER;
-    if (!canary->changed &&
+    if (!canary->max_healthy &&
         (is_permanent_failure(candidate) || is_crash_looping(spec, canary, candidate)))
         return canary->since_us;
-    return canary->since_us + rollback_us(spec);
+    return canary->since_us + rollback_timeout_us(spec);
 }
 
 /* Whether the version needs a verdict: it has none, it has a predecessor, and the applying host recorded the healthy
@@ -152,7 +153,7 @@ static bool needs_verdict(const struct turn *t, const struct service *s)
     struct ulid before;
 
     return s->row.served && !s->has_verdict &&
-           version_before(t->state, &s->id, &s->row.spec, &before);
+           version_find_previous(t->state, &s->id, &s->row.spec, &before);
 }
 
 /* Whether the process and checks equal those of a good version, or of the first one. A rollback would then fix
@@ -165,8 +166,8 @@ static bool is_known_good(const struct turn *t, const struct service *s)
     struct version_row verdict;
     struct ulid before;
     bool known = !ulid_equal(&first, &s->row.spec) &&
-                 (version_verdict(t->state, &s->id, &first, &verdict, &mem) ||
-                  !version_before(t->state, &s->id, &first, &before));
+                 (version_read_verdict(t->state, &s->id, &first, &verdict, &mem) ||
+                  !version_find_previous(t->state, &s->id, &first, &before));
 
     arena_deinit(&mem);
     return known;
@@ -183,11 +184,11 @@ static bool is_in_minority(const struct place *place, const struct context *c, c
                            const struct service *s)
 {
     return lost_count_since(&place->lost, applied_at(t, s, &s->row.spec)) >
-           members_alive(c->catalog.members);
+           members_alive_count(c->catalog.members);
 }
 
-void version_check_settle(struct place *place, struct context *c, struct turn *t,
-                          const struct service *s, kith_time *at_us)
+void version_check_reconcile(struct place *place, struct context *c, struct turn *t,
+                             const struct service *s, kith_time *at_us)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
     struct canaries *all = &place->canaries;
@@ -206,15 +207,15 @@ void version_check_settle(struct place *place, struct context *c, struct turn *t
         canary = ensure_canary(all, s, t->now_us);
     else
         suspend_canary(all, s, good || in_minority || p.updated >= p.wanted, t->now_us);
-    if (canary && p.updated > canary->changed) {
-        canary->changed = p.updated;
+    if (canary && p.updated > canary->max_healthy) {
+        canary->max_healthy = p.updated;
         canary->since_us = t->now_us;
     }
-    kith_time deadline_us = canary ? rollback_at(spec, canary, p.unhealthy_new) : 0;
+    kith_time deadline_us = canary ? rollback_deadline_us(spec, canary, p.unhealthy_new) : 0;
 
     if (canary && t->now_us < deadline_us)
         *at_us = kith_time_min(*at_us, deadline_us);
-    else if ((good || canary) && members_feature(c->catalog.members) < FEATURE_VERSIONS)
+    else if ((good || canary) && members_feature_level(c->catalog.members) < FEATURE_VERSIONS)
         *at_us = kith_time_min(*at_us, t->now_us + RECHECK_INTERVAL);
     else if (good)
         write_verdict(c, t, s, (struct version_row){.bad = false});
@@ -234,8 +235,8 @@ static bool is_in_rollback_window(const struct turn *t, const struct service *s,
     struct ulid before;
 
     return spec->rollback_ms != UINT32_MAX &&
-           t->wall_us < version_applied_us(t->state, &s->id, &first) + rollback_us(spec) &&
-           version_before(t->state, &s->id, &first, &before);
+           t->wall_us < version_applied_us(t->state, &s->id, &first) + rollback_timeout_us(spec) &&
+           version_find_previous(t->state, &s->id, &first, &before);
 }
 
 /* Whether no healthy instance of the service has been running since `since_ms`. A service that has completed
@@ -249,13 +250,14 @@ static bool was_down(const struct catalog *c, struct bytes name, int64_t since_m
 
     INSTANCES_FOREACH (i, service_instances(s))
         stayed = stayed || i->succeeded ||
-                 (instance_healthy(c, i) && instance_decode(i, &mem)->started_ms <= since_ms);
+                 (instance_is_healthy(c, i) && instance_decode(i, &mem)->started_ms <= since_ms);
     arena_deinit(&mem);
     return !stayed;
 }
 
-static bool was_disturbed(const struct lost *lost, const struct catalog *c, const struct turn *t,
-                          const struct service *s, const struct service_spec *spec)
+static bool had_unrelated_outage(const struct lost *lost, const struct catalog *c,
+                                 const struct turn *t, const struct service *s,
+                                 const struct service_spec *spec)
 {
     kith_time since_us = applied_at(t, s, &s->row.spec);
     int64_t since_ms = version_applied_us(t->state, &s->id, &s->row.spec) / KITH_MS;
@@ -277,7 +279,8 @@ static void handle_bad_version(const struct place *place, struct context *c, str
     struct arena mem = {0};
 
     if (!spec || !ulid_equal(&s->row.spec, &info->bad_version) ||
-        !is_in_rollback_window(t, s, spec) || was_disturbed(&place->lost, &c->catalog, t, s, spec))
+        !is_in_rollback_window(t, s, spec) ||
+        had_unrelated_outage(&place->lost, &c->catalog, t, s, spec))
         return;
     const char *why = arena_printf(
         &mem,
@@ -290,10 +293,10 @@ static void handle_bad_version(const struct place *place, struct context *c, str
     arena_deinit(&mem);
 }
 
-void version_check_mesh_report(const struct place *place, struct context *c, struct turn *t,
-                               const struct mesh_status *status)
+void version_check_on_mesh_status(const struct place *place, struct context *c, struct turn *t,
+                                  const struct mesh_status *status)
 {
-    if (members_feature(c->catalog.members) < FEATURE_VERSIONS)
+    if (members_feature_level(c->catalog.members) < FEATURE_VERSIONS)
         return;
     for (uint32_t i = 0; i < status->services_n; i++) {
         if (!ulid_is_zero(&status->services[i].bad_version))

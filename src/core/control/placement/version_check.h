@@ -47,7 +47,7 @@ struct place;
 /* The rollback timer of a version that an instance runs without being healthy. */
 struct version_canary {
     struct ulid service, spec;
-    uint32_t changed;       /* the most slots that have been healthy with this version */
+    uint32_t max_healthy;   /* the most slots that have been healthy with this version */
     struct ulid instance;   /* the instance that is trying the version */
     uint32_t initial_exits; /* its exit count when first seen */
     kith_time since_us;
@@ -61,10 +61,10 @@ struct canaries { /* zero-initialize for an empty set */
 
 void canaries_deinit(struct canaries *all);
 /* Called by the coordinator of an active service. Lowers *at_us to the next deadline. */
-void version_check_settle(struct place *place, struct context *c, struct turn *t,
-                          const struct service *s, kith_time *at_us);
+void version_check_reconcile(struct place *place, struct context *c, struct turn *t,
+                             const struct service *s, kith_time *at_us);
 /* Rolls back new versions that this host's mesh reports as bad. Called once a second. */
-void version_check_mesh_report(const struct place *place, struct context *c, struct turn *t,
-                               const struct mesh_status *status);
+void version_check_on_mesh_status(const struct place *place, struct context *c, struct turn *t,
+                                  const struct mesh_status *status);
 
 #endif

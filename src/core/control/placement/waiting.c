@@ -26,7 +26,7 @@ static bool read_waiting_run(const struct catalog *c, const struct service *s,
     struct slot slot = slot_ordinal(0);
     const struct placement *p = s->job ? catalog_placement(s, &slot) : NULL;
 
-    if (!p || !p->row.waits_ms || !ulid_is_zero(&p->row.node) || !service_active(c, s))
+    if (!p || !p->row.waits_ms || !ulid_is_zero(&p->row.node) || !service_is_active(c, s))
         return false;
     *ret = (struct waiting_run){.service = s->id,
                                 .priority = service_spec(c, s)->priority,
@@ -67,8 +67,8 @@ void waiting_reserve(struct place *place, const struct context *c, const struct 
         struct vacancy v = {.service = catalog_get(&c->catalog, &all[k].service),
                             .slot = slot_ordinal(0)};
 
-        tally_service(tally, &c->catalog, v.service);
-        const struct tally_host *h = choice_best(place, c, t, &v, tally, &fitting);
+        tally_select_service(tally, &c->catalog, v.service);
+        const struct tally_host *h = choice_find_best(place, c, t, &v, tally, &fitting);
 
         if (h) {
             struct ulid node = h->node;

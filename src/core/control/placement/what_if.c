@@ -28,116 +28,119 @@ struct loss_simulation {
     struct what_if *ret;
 };
 
-static bool is_lost(const struct loss_simulation *l, const struct ulid *node)
+static bool is_lost(const struct loss_simulation *sim, const struct ulid *node)
 {
-    for (uint32_t k = 0; k < l->lost_n; k++) {
-        if (ulid_equal(&l->lost[k], node))
+    for (uint32_t k = 0; k < sim->lost_n; k++) {
+        if (ulid_equal(&sim->lost[k], node))
             return true;
     }
     return false;
 }
 
-static void exclude_lost_hosts(struct loss_simulation *l)
+static void exclude_lost_hosts(struct loss_simulation *sim)
 {
     size_t kept = 0;
 
-    for (size_t k = 0; k < l->tally.count; k++) {
-        if (!is_lost(l, &l->tally.hosts[k].node))
-            l->tally.hosts[kept++] = l->tally.hosts[k];
+    for (size_t k = 0; k < sim->tally.count; k++) {
+        if (!is_lost(sim, &sim->tally.hosts[k].node))
+            sim->tally.hosts[kept++] = sim->tally.hosts[k];
     }
-    l->tally.count = kept;
+    sim->tally.count = kept;
 }
 
 /* Whether the service is bound only by volumes, and those would fail over automatically. */
-static bool fails_over(const struct loss_simulation *l, const struct service *s,
-                       struct ulid *ret_to)
+static bool would_fail_over(const struct loss_simulation *sim, const struct service *s,
+                            struct ulid *ret_to)
 {
-    const struct catalog *c = &l->context->catalog;
+    const struct catalog *c = &sim->context->catalog;
     const struct service_spec *spec = service_spec(c, s);
-    const struct volume *anchor = c->volumes.pooled ? volumes_anchor(c, spec) : NULL;
+    const struct volume *anchor = c->volumes.pooled_n ? volumes_find_anchor(c, spec) : NULL;
 
     if (!anchor || (!volume_is_directory(anchor->name) &&
                     (spec->data == DATA_KIND_STATE || spec->partition == PARTITION_OWNER)))
         return false;
     struct failover_prediction prediction =
-        data_risks_failover(c, l->turn, anchor, l->lost, l->lost_n, l->tally.mem);
+        data_risks_predict_failover(c, sim->turn, anchor, sim->lost, sim->lost_n, sim->tally.mem);
 
     *ret_to = prediction.standby;
     return !prediction.obstacle;
 }
 
-static enum what_if_outcome move_to(struct loss_simulation *l, const struct service *s,
+static enum what_if_outcome move_to(struct loss_simulation *sim, const struct service *s,
                                     const struct ulid *node)
 {
-    const struct service_spec *spec = service_spec(&l->context->catalog, s);
+    const struct service_spec *spec = service_spec(&sim->context->catalog, s);
 
-    tally_add(&l->tally, node, spec);
-    colocation_assume(&l->tally, spec, node);
+    tally_add(&sim->tally, node, spec);
+    colocation_assume(&sim->tally, spec, node);
     return WHAT_IF_MOVES;
 }
 
-static enum what_if_outcome predict_outcome(struct loss_simulation *l, struct service *s,
+static enum what_if_outcome predict_outcome(struct loss_simulation *sim, struct service *s,
                                             const struct placement *p, struct ulid *ret_to)
 {
-    const struct catalog *c = &l->context->catalog;
+    const struct catalog *c = &sim->context->catalog;
     struct vacancy v = {.service = s, .slot = p->slot, .previous = p};
     struct ulid holder;
     uint32_t fitting, victims;
 
     if (p->slot.len == SLOT_NODE_LEN)
         return WHAT_IF_DROPPED;
-    if (!quorum_has_majority(l->ret->votes) && service_spec(c, s) &&
+    if (!quorum_has_majority(sim->ret->votes) && service_spec(c, s) &&
         service_spec(c, s)->partition == PARTITION_QUORUM)
         return WHAT_IF_NO_QUORUM;
-    if (hold_bound_host(c, &l->place->lost, l->turn, s, p, &holder, &l->place->at_us) &&
-        is_lost(l, &holder))
-        return fails_over(l, s, ret_to) ? move_to(l, s, ret_to) : WHAT_IF_WAITS;
+    if (hold_find_bound_host(c, &sim->place->lost, sim->turn, s, p, &holder,
+                             &sim->place->recheck_us) &&
+        is_lost(sim, &holder))
+        return would_fail_over(sim, s, ret_to) ? move_to(sim, s, ret_to) : WHAT_IF_WAITS;
     if (service_spec(c, s) && service_spec(c, s)->partition == PARTITION_OWNER)
         return WHAT_IF_WAITS;
     const struct tally_host *h =
-        choice_best(l->place, l->context, l->turn, &v, &l->tally, &fitting);
+        choice_find_best(sim->place, sim->context, sim->turn, &v, &sim->tally, &fitting);
 
     if (!h)
-        h = preempt_best(l->place, l->context, l->turn, &v, &l->tally, &victims);
+        h = preempt_find_host(sim->place, sim->context, sim->turn, &v, &sim->tally, &victims);
     if (!h)
         return WHAT_IF_NO_HOST;
     *ret_to = h->node;
-    return move_to(l, s, ret_to);
+    return move_to(sim, s, ret_to);
 }
 
 /* Returns the host with a job's persistent data, which matters even between runs. Zero for stateless jobs and other
  * services. */
-static struct ulid job_holder(const struct catalog *c, const struct service *s,
-                              const struct placement *p)
+static struct ulid find_job_data_host(const struct catalog *c, const struct service *s,
+                                      const struct placement *p)
 {
-    bool stateful = s->job && service_active(c, s) && service_spec(c, s)->data == DATA_KIND_STATE;
+    bool stateful =
+        s->job && service_is_active(c, s) && service_spec(c, s)->data == DATA_KIND_STATE;
 
     return stateful ? hold_locate(c, p).node : (struct ulid){0};
 }
 
-static uint32_t count_slots(const struct loss_simulation *l)
+static uint32_t count_slots(const struct loss_simulation *sim)
 {
-    const struct catalog *c = &l->context->catalog;
+    const struct catalog *c = &sim->context->catalog;
     struct service *s;
     struct placement *p;
     uint32_t count = 0;
 
     SERVICES_FOREACH(s, c)
     {
-        TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
-        count += s->job || is_lost(l, &p->row.node);
+        TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
+        count += s->job || is_lost(sim, &p->row.node);
     }
     return count;
 }
 
 /* Removes the current coordinator's placements from the tally, since the next coordinator would not know them yet. */
-static void undo_placements(struct loss_simulation *l)
+static void undo_placements(struct loss_simulation *sim)
 {
-    for (; l->first_own < l->ret->count; l->first_own++) {
-        const struct what_if_slot *slot = &l->ret->slots[l->first_own];
+    for (; sim->first_own < sim->ret->count; sim->first_own++) {
+        const struct what_if_slot *slot = &sim->ret->slots[sim->first_own];
 
         if (slot->outcome == WHAT_IF_MOVES)
-            tally_remove(&l->tally, &slot->to, service_spec(&l->context->catalog, slot->service));
+            tally_remove(&sim->tally, &slot->to,
+                         service_spec(&sim->context->catalog, slot->service));
     }
 }
 
@@ -156,29 +159,29 @@ static uint64_t rank_of(const struct catalog *c, const struct service *s)
     if (!affinity_concerns(c, s))
         return 0;
     return affinity_rank(&(struct affinity_view){.catalog = c}, service_spec(c, s),
-                         service_wanted(c, s));
+                         service_wanted_count(c, s));
 }
 
 /* Lists the active services, grouped by coordinator. Services with affinity rules wait for each other, so they come
  * last, in rank order. */
-static struct decision *list_decisions(const struct loss_simulation *l, uint32_t *ret_n,
+static struct decision *list_decisions(const struct loss_simulation *sim, uint32_t *ret_n,
                                        struct arena *mem)
 {
-    const struct catalog *c = &l->context->catalog;
+    const struct catalog *c = &sim->context->catalog;
     struct decision *all;
     struct service *s;
     uint32_t n = 0;
 
     SERVICES_FOREACH(s, c)
-    n += service_active(c, s);
+    n += service_is_active(c, s);
     all = arena_array(mem, n, sizeof(*all));
     *ret_n = 0;
     SERVICES_FOREACH(s, c)
     {
         struct decision *d = &all[*ret_n];
 
-        if (service_active(c, s) &&
-            place_next_coordinator(c, &s->id, l->lost, l->lost_n, &d->coordinator)) {
+        if (service_is_active(c, s) &&
+            coordinator_find_next(c, &s->id, sim->lost, sim->lost_n, &d->coordinator)) {
             d->service = s;
             d->rank = rank_of(c, s);
             ++*ret_n;
@@ -189,63 +192,64 @@ static struct decision *list_decisions(const struct loss_simulation *l, uint32_t
     return all;
 }
 
-static void simulate_service(struct loss_simulation *l, struct service *s)
+static void simulate_service(struct loss_simulation *sim, struct service *s)
 {
-    const struct catalog *c = &l->context->catalog;
+    const struct catalog *c = &sim->context->catalog;
     bool counted = false;
     struct placement *p;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         const struct instance *i = catalog_placed_instance(c, p);
-        struct ulid holder = job_holder(c, s, p);
+        struct ulid holder = find_job_data_host(c, s, p);
 
-        if (is_lost(l, &holder)) {
-            l->ret->slots[l->ret->count++] = (struct what_if_slot){
+        if (is_lost(sim, &holder)) {
+            sim->ret->slots[sim->ret->count++] = (struct what_if_slot){
                 .service = s, .slot = p->slot, .from = holder, .outcome = WHAT_IF_WAITS};
-            l->ret->outcomes[WHAT_IF_WAITS]++;
+            sim->ret->outcomes[WHAT_IF_WAITS]++;
             continue;
         }
-        if (!is_lost(l, &p->row.node) || !service_wants_slot(c, s, &p->slot) ||
-            (i && instance_done(i)))
+        if (!is_lost(sim, &p->row.node) || !service_wants_slot(c, s, &p->slot) ||
+            (i && instance_is_done(i)))
             continue;
         if (!counted) {
-            tally_service(&l->tally, c, s);
-            exclude_lost_hosts(l);
+            tally_select_service(&sim->tally, c, s);
+            exclude_lost_hosts(sim);
             counted = true;
         }
-        struct what_if_slot *slot = &l->ret->slots[l->ret->count++];
+        struct what_if_slot *slot = &sim->ret->slots[sim->ret->count++];
 
         *slot = (struct what_if_slot){.service = s, .slot = p->slot, .from = p->row.node};
-        slot->outcome = predict_outcome(l, s, p, &slot->to);
-        l->ret->outcomes[slot->outcome]++;
+        slot->outcome = predict_outcome(sim, s, p, &slot->to);
+        sim->ret->outcomes[slot->outcome]++;
     }
 }
 
-void what_if_lost(struct place *place, struct context *c, const struct turn *t,
-                  const struct ulid *lost, uint32_t lost_n, struct what_if *ret, struct arena *mem)
+void what_if_simulate_loss(struct place *place, struct context *c, const struct turn *t,
+                           const struct ulid *lost, uint32_t lost_n, struct what_if *ret,
+                           struct arena *mem)
 {
-    struct loss_simulation l = {.place = place,
-                                .context = c,
-                                .turn = t,
-                                .lost = lost,
-                                .lost_n = lost_n,
-                                .tally.mem = mem,
-                                .ret = ret};
-    kith_time at_us = place->at_us; /* a simulation must not change the scheduler's deadline */
+    struct loss_simulation sim = {.place = place,
+                                  .context = c,
+                                  .turn = t,
+                                  .lost = lost,
+                                  .lost_n = lost_n,
+                                  .tally.mem = mem,
+                                  .ret = ret};
+    kith_time at_us = place->recheck_us; /* a simulation must not change the scheduler's deadline */
     uint32_t n;
 
     *ret = (struct what_if){.votes = quorum_of(&c->catalog)};
     for (uint32_t k = 0; k < lost_n; k++)
         ret->votes.alive -=
             voters_can_vote(&c->catalog, &lost[k]) && node_is_alive(&c->catalog, &lost[k]);
-    ret->slots = arena_array(mem, count_slots(&l), sizeof(*ret->slots));
-    const struct decision *all = list_decisions(&l, &n, mem);
+    ret->slots = arena_array(mem, count_slots(&sim), sizeof(*ret->slots));
+    const struct decision *all = list_decisions(&sim, &n, mem);
 
     for (uint32_t k = 0; k < n; k++) {
         if (k && !all[k - 1].rank && !ulid_equal(&all[k].coordinator, &all[k - 1].coordinator))
-            undo_placements(&l);
-        simulate_service(&l, all[k].service);
+            undo_placements(&sim);
+        simulate_service(&sim, all[k].service);
     }
-    place->at_us = at_us;
+    place->recheck_us = at_us;
 }

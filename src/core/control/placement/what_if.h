@@ -30,7 +30,8 @@ struct what_if {
 };
 
 /* Simulates the simultaneous and permanent loss of the `lost` hosts. */
-void what_if_lost(struct place *place, struct context *c, const struct turn *t,
-                  const struct ulid *lost, uint32_t lost_n, struct what_if *ret, struct arena *mem);
+void what_if_simulate_loss(struct place *place, struct context *c, const struct turn *t,
+                           const struct ulid *lost, uint32_t lost_n, struct what_if *ret,
+                           struct arena *mem);
 
 #endif

@@ -20,8 +20,8 @@ typedef void what_if_report_fn(void *arg, struct bytes service, const struct slo
                                enum what_if_place place, const struct ulid *host, struct bytes why);
 
 /* The specifications must have been validated. */
-void what_if_applied(struct place *place, struct context *c, const struct turn *t,
-                     const struct service_spec *specs, uint32_t n, what_if_report_fn *report,
-                     void *arg);
+void what_if_simulate_apply(struct place *place, struct context *c, const struct turn *t,
+                            const struct service_spec *specs, uint32_t n, what_if_report_fn *report,
+                            void *arg);
 
 #endif

@@ -36,14 +36,14 @@ static void list_ignored_needs(const struct context *c, const struct service *s,
                                struct service_info *info, struct arena *mem)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
-    struct bytes *held = arena_array(mem, spec ? spec->needs_n : 0, sizeof(*held));
+    struct bytes *ignored = arena_array(mem, spec ? spec->needs_n : 0, sizeof(*ignored));
 
-    info->held = held;
+    info->held = ignored;
     for (uint32_t k = 0; spec && k < spec->needs_n; k++) {
         const struct service *need = catalog_find(&c->catalog, spec->needs[k]);
 
         if (need && graph_edge_state(c->catalog.graph, &s->id, &need->id) == GRAPH_HELD)
-            held[info->held_n++] = spec->needs[k];
+            ignored[info->held_n++] = spec->needs[k];
     }
 }
 
@@ -75,15 +75,15 @@ static uint32_t count_registered(const struct endpoint_set *ep, const struct con
     return count;
 }
 
-static bool registration_fails(const struct endpoint_set *ep, const struct registration *r,
-                               const struct registration_row *row)
+static bool is_registration_failing(const struct endpoint_set *ep, const struct registration *r,
+                                    const struct registration_row *row)
 {
     const struct ulid *node = registration_node(r);
 
     return row->health == ENDPOINT_HEALTH_CRITICAL ||
-           maintenance_of(ep, node, registration_id(r)) ||
+           maintenance_find_reason(ep, node, registration_id(r)) ||
            (registrations_host_health(ep, node) == ENDPOINT_HEALTH_CRITICAL &&
-            !registration_is_foreign(row));
+            !registration_is_external(row));
 }
 
 /* Lists up to FAILING_REGISTERED_MAX services that Kith does not run and that have a failing endpoint. */
@@ -106,7 +106,7 @@ static uint32_t list_failing_registered(const struct endpoint_set *ep, const str
 
         while ((r = registrations_next(&walk)) != NULL) {
             info.registered++;
-            info.healthy += !registration_fails(ep, r, registration_read(r, &mem));
+            info.healthy += !is_registration_failing(ep, r, registration_read(r, &mem));
             arena_reset(&mem);
         }
         info.condition = info.healthy ? SERVICE_CONDITION_DEGRADED : SERVICE_CONDITION_DOWN;
@@ -124,7 +124,7 @@ static struct bytes find_primary_cluster(const struct turn *t, const struct serv
     struct realm realm;
 
     if (s->row.desired != DESIRED_STOPPED ||
-        !realm_rows_standby_service(t->state, s->row.name, &realm, mem))
+        !realm_is_standby_service(t->state, s->row.name, &realm, mem))
         return (struct bytes){0};
     return realm.row.bridge;
 }
@@ -140,13 +140,13 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
         .id = s->id,
         .name = s->row.name,
         .count = s->has_count ? s->count.count : 0,
-        .every_host = service_every_host(s),
-        .running = service_running(&c->catalog, s),
-        .healthy = service_healthy(&c->catalog, s),
+        .every_host = service_is_per_host(s),
+        .running = service_count_running(&c->catalog, s),
+        .healthy = service_count_healthy(&c->catalog, s),
         .desired = s->row.desired,
         .spec_id = s->row.spec,
         .version = version_last_change(t->state, &s->id).command,
-        .spec = request->service.len ? references_spec(&c->catalog, s, mem) : NULL,
+        .spec = request->service.len ? references_display_spec(&c->catalog, s, mem) : NULL,
         .condition = service_health_condition(&c->catalog, s),
         .problem = explain_problem(place, c, s, tally),
         .registered = count_registered(ep, c, s->row.name),
@@ -160,7 +160,7 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
         info->problem = explain_broken_rule(&c->catalog, s, tally);
         if (info->problem.len)
             info->condition = SERVICE_CONDITION_MISPLACED;
-    } else if (s->job && service_active(&c->catalog, s)) {
+    } else if (s->job && service_is_active(&c->catalog, s)) {
         info->condition = SERVICE_CONDITION_BLOCKED;
     }
     if (spec) {
@@ -173,9 +173,9 @@ static void fill_service(const struct endpoint_set *ep, const struct place *plac
         info->functions = spec->functions;
         info->functions_n = spec->functions_n;
     }
-    if (service_every_host(s))
-        info->count = service_wanted(&c->catalog, s);
-    if (place_coordinator(&c->catalog, &s->id, &info->coordinator))
+    if (service_is_per_host(s))
+        info->count = service_wanted_count(&c->catalog, s);
+    if (coordinator_find(&c->catalog, &s->id, &info->coordinator))
         info->coordinator_name = node_name(&c->catalog, &info->coordinator);
     list_ignored_needs(c, s, info, mem);
     list_aliases(c, s, info, mem);
@@ -196,7 +196,7 @@ void answer_services(struct endpoint_set *ep, struct place *place, const struct 
     size_t count = 0;
 
     if (get_services_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         return;
     }
     NAMES_FOREACH(n, &c->catalog)
@@ -209,8 +209,9 @@ void answer_services(struct endpoint_set *ep, struct place *place, const struct 
     response.services = items;
     NAMES_FOREACH(n, &c->catalog)
     {
-        const struct service *s = request.service.len ? catalog_find(&c->catalog, content_key(n))
-                                                      : catalog_named(&c->catalog, content_key(n));
+        const struct service *s = request.service.len
+                                      ? catalog_find(&c->catalog, content_key(n))
+                                      : catalog_find_current(&c->catalog, content_key(n));
 
         if (!s || (request.service.len && !bytes_equal(content_key(n), request.service)))
             continue;
@@ -220,7 +221,7 @@ void answer_services(struct endpoint_set *ep, struct place *place, const struct 
     if (with_registered)
         response.services_n += list_failing_registered(ep, c, items + response.services_n);
     if (request.service.len && response.services_n)
-        items[0].mesh = mesh_report_service(mesh, c, items[0].spec, &mem);
+        items[0].mesh = mesh_report_describe(mesh, c, items[0].spec, &mem);
     if (request.service.len && !response.services_n &&
         (registered.registered = count_registered(ep, c, request.service)) > 0) {
         registered.name = request.service;
@@ -253,7 +254,7 @@ static void fill_instance(const struct context *c, const struct service *s,
         .node = *instance_node(i),
         .node_name = node_name(&c->catalog, instance_node(i)),
         .state = i->state,
-        .healthy = instance_healthy(&c->catalog, i),
+        .healthy = instance_is_healthy(&c->catalog, i),
         .addr = reported->addr,
         .ports = reported->ports,
         .ports_n = reported->ports_n,
@@ -276,9 +277,9 @@ static bool is_instance_listed(const struct context *c, const struct instance *i
 {
     if (all)
         return true;
-    return (node_is_alive(&c->catalog, instance_node(i)) || instance_healthy(&c->catalog, i)) &&
+    return (node_is_alive(&c->catalog, instance_node(i)) || instance_is_healthy(&c->catalog, i)) &&
            i->state != INSTANCE_STATE_REFUSED &&
-           (i->state != INSTANCE_STATE_STOPPED || instance_placed(&c->catalog, i));
+           (i->state != INSTANCE_STATE_STOPPED || instance_is_placed(&c->catalog, i));
 }
 
 void answer_instances(struct context *c, struct turn *t, const struct incoming *in)
@@ -293,7 +294,7 @@ void answer_instances(struct context *c, struct turn *t, const struct incoming *
     struct instance *i;
 
     if (get_instances_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         return;
     }
     const struct service *only = catalog_find(&c->catalog, request.service);
@@ -324,7 +325,7 @@ static void add_load(const struct turn *t, const struct instance *i, struct endp
 {
     struct load_value v;
 
-    if (!loads_endpoint(t->loads, instance_node(i), instance_id(i), t->now_us, &v))
+    if (!loads_get_endpoint(t->loads, instance_node(i), instance_id(i), t->now_us, &v))
         return;
     ret->latency_us = 100u * v.value;
     ret->load_age_ms = (uint64_t)((t->now_us - v.measured_us) / KITH_MS);
@@ -341,7 +342,7 @@ static uint32_t count_ports(const struct endpoint_set *ep, const struct context 
     while ((r = registrations_next(&registered)) != NULL)
         count += r->ports_n ? r->ports_n : 1u;
     INSTANCES_FOREACH (i, service_instances(s))
-        count += instance_healthy(&c->catalog, i) ? i->ports_n : 0;
+        count += instance_is_healthy(&c->catalog, i) ? i->ports_n : 0;
     return count;
 }
 
@@ -353,7 +354,8 @@ static void add_instance(const struct endpoint_set *ep, const struct context *c,
     const struct service_spec *spec = service_spec(&c->catalog, s);
     const struct instance_row *reported = instance_decode(i, mem);
 
-    if (!instance_healthy(&c->catalog, i) || maintenance_of(ep, instance_node(i), instance_id(i)) ||
+    if (!instance_is_healthy(&c->catalog, i) ||
+        maintenance_find_reason(ep, instance_node(i), instance_id(i)) ||
         registrations_host_health(ep, instance_node(i)) == ENDPOINT_HEALTH_CRITICAL)
         return;
     for (uint32_t k = 0; k < reported->ports_n; k++) {
@@ -375,7 +377,7 @@ static void add_registration(const struct endpoint_set *ep, const struct registr
 {
     const struct registration_row *reported = registration_read(r, mem);
     struct endpoint_info *items = (struct endpoint_info *)(uintptr_t)ret->endpoints;
-    struct endpoint_info one = {
+    struct endpoint_info base = {
         .instance = *registration_id(r),
         .node = *registration_node(r),
         .addr = reported->addr,
@@ -384,15 +386,15 @@ static void add_registration(const struct endpoint_set *ep, const struct registr
         .registration = reported->name,
     };
 
-    if (registration_fails(ep, r, reported))
+    if (is_registration_failing(ep, r, reported))
         return;
     for (uint32_t k = 0; k < reported->ports_n; k++) {
-        items[ret->endpoints_n] = one;
+        items[ret->endpoints_n] = base;
         items[ret->endpoints_n].port_name = reported->ports[k].name;
         items[ret->endpoints_n++].port = reported->ports[k].port;
     }
     if (reported->ports_n == 0)
-        items[ret->endpoints_n++] = one;
+        items[ret->endpoints_n++] = base;
 }
 
 /* Lists healthy instances first, then externally registered endpoints. */
@@ -442,12 +444,12 @@ void answer_endpoints(struct endpoint_set *ep, struct context *c, struct turn *t
     struct wire_error err;
 
     if (get_endpoints_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     } else if (remotes_list(t, request.service, &response, &mem)) {
         endpoints_encode(&out, &response);
         reply_send(t, in, WIRE_ENDPOINTS, &out);
     } else if (!catalog_find(&c->catalog, request.service) &&
-               !registrations_any(ep, c, request.service)) {
+               !registrations_has_any(ep, c, request.service)) {
         fail_unknown_service(t, in, request.service);
     } else {
         struct bytes failover = failover_replacement(ep, c, t, request.service, &mem);
@@ -474,7 +476,7 @@ void answer_events(struct turn *t, const struct incoming *in)
     struct wire_error err;
 
     if (get_events_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     } else {
         uint32_t limit =
             request.limit && request.limit < EVENTS_EVENTS_MAX_ITEMS ? request.limit : EVENTS_LIMIT;

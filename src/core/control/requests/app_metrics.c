@@ -34,12 +34,12 @@ void app_metrics_deinit(struct app_metrics *a)
 /* Prints the slot of the local instance that sent the report. Returns false if several instances match, or none has
  * the given id. */
 static bool find_slot(const struct locals *locals, const struct catalog *c,
-                      const struct give_figures *g, struct buf *ret)
+                      const struct give_figures *report, struct buf *ret)
 {
-    const struct service *s = catalog_find(c, g->service);
+    const struct service *s = catalog_find(c, report->service);
     const struct local *found = NULL;
     struct ulid id;
-    bool by_id = ulid_parse(&id, g->instance) == 0;
+    bool by_id = ulid_parse(&id, report->instance) == 0;
     struct local *i;
 
     TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
@@ -70,27 +70,29 @@ static struct app_metric *find_or_add_app(struct app_metrics *a, struct bytes pr
     if (i == a->count)
         a->items[a->count++] =
             (struct app_metric){.prefix = bytes_of(mem_copy(prefix.data, prefix.len), prefix.len),
-                                .at_us = now_us - APP_METRICS_FIRST_INTERVAL};
+                                .reported_us = now_us - APP_METRICS_FIRST_INTERVAL};
     return &a->items[i];
 }
 
 /* ---- reports ---- */
 
 /* Stores each value in thousandths of its unit, in the order of series_defs. */
-static void record_report(struct app_metric *f, const struct give_figures *g, kith_time now_us)
+static void record_report(struct app_metric *app, const struct give_figures *report,
+                          kith_time now_us)
 {
-    uint64_t interval_us = now_us > f->at_us ? (uint64_t)(now_us - f->at_us) : 1;
+    uint64_t interval_us = now_us > app->reported_us ? (uint64_t)(now_us - app->reported_us) : 1;
     uint64_t none = METRIC_UNKNOWN;
 
-    f->interval_us = (kith_time)interval_us;
-    f->at_us = now_us;
-    f->values[0] = g->requests * 1000 * 1000000 / interval_us;
-    f->values[1] = g->requests
-                       ? (g->errors < g->requests ? g->errors : g->requests) * 100000 / g->requests
-                       : 0;
-    f->values[2] = g->p50_us ? g->p50_us : none;
-    f->values[3] = g->p95_us ? g->p95_us : none;
-    f->values[4] = g->p99_us ? g->p99_us : none;
+    app->interval_us = (kith_time)interval_us;
+    app->reported_us = now_us;
+    app->values[0] = report->requests * 1000 * 1000000 / interval_us;
+    app->values[1] = report->requests
+                         ? (report->errors < report->requests ? report->errors : report->requests) *
+                               100000 / report->requests
+                         : 0;
+    app->values[2] = report->p50_us ? report->p50_us : none;
+    app->values[3] = report->p95_us ? report->p95_us : none;
+    app->values[4] = report->p99_us ? report->p99_us : none;
 }
 
 /* Whether `text` is valid as a component of a series name. */
@@ -106,26 +108,26 @@ static bool is_series_component(struct bytes text)
 
 static const char *accept_report(struct app_metrics *a, const struct context *c,
                                  const struct locals *locals, const struct turn *t,
-                                 const struct give_figures *g, struct arena *mem)
+                                 const struct give_figures *report, struct arena *mem)
 {
     struct buf slot = {0};
-    struct app_metric *f = NULL;
+    struct app_metric *app = NULL;
     struct ulid id;
 
-    if (!is_series_component(g->service) || !is_series_component(g->instance))
+    if (!is_series_component(report->service) || !is_series_component(report->instance))
         return "names must not contain spaces, / or *";
-    if (g->instance.len && ulid_parse(&id, g->instance))
-        buf_append(&slot, g->instance.data, g->instance.len);
-    else if (!find_slot(locals, &c->catalog, g, &slot))
+    if (report->instance.len && ulid_parse(&id, report->instance))
+        buf_append(&slot, report->instance.data, report->instance.len);
+    else if (!find_slot(locals, &c->catalog, report, &slot))
         return "specify the instance: its id (${instance} in its environment) or its slot";
     const char *prefix =
-        arena_printf(mem, "instance/" BYTES_FMT "/%s", BYTES_ARG(g->service), buf_cstr(&slot));
+        arena_printf(mem, "instance/" BYTES_FMT "/%s", BYTES_ARG(report->service), buf_cstr(&slot));
 
     buf_deinit(&slot);
-    f = find_or_add_app(a, bytes_str(prefix), t->now_us);
-    if (!f)
+    app = find_or_add_app(a, bytes_str(prefix), t->now_us);
+    if (!app)
         return "too many applications on this host report metrics";
-    record_report(f, g, t->now_us);
+    record_report(app, report, t->now_us);
     return NULL;
 }
 
@@ -133,14 +135,14 @@ void app_metrics_receive(struct app_metrics *a, const struct context *c,
                          const struct locals *locals, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
-    struct give_figures g;
+    struct give_figures report;
     struct wire_error err;
     struct buf out = {0};
 
-    if (give_figures_decode(&g, in->payload, &mem, &err)) {
+    if (give_figures_decode(&report, in->payload, &mem, &err)) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else {
-        const char *why = accept_report(a, c, locals, t, &g, &mem);
+        const char *why = accept_report(a, c, locals, t, &report, &mem);
 
         if (why) {
             turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", why);
@@ -153,16 +155,16 @@ void app_metrics_receive(struct app_metrics *a, const struct context *c,
     arena_deinit(&mem);
 }
 
-static bool is_late(const struct app_metric *f, kith_time now_us)
+static bool is_stale(const struct app_metric *app, kith_time now_us)
 {
-    return now_us - f->at_us > f->interval_us + APP_METRICS_GRACE;
+    return now_us - app->reported_us > app->interval_us + APP_METRICS_GRACE;
 }
 
 uint64_t app_metrics_p95(const struct app_metrics *a, struct bytes prefix, kith_time now_us)
 {
     for (uint32_t i = 0; i < a->count; i++) {
         if (bytes_equal(a->items[i].prefix, prefix))
-            return is_late(&a->items[i], now_us) ? METRIC_UNKNOWN : a->items[i].values[P95];
+            return is_stale(&a->items[i], now_us) ? METRIC_UNKNOWN : a->items[i].values[P95];
     }
     return METRIC_UNKNOWN;
 }
@@ -173,18 +175,18 @@ uint32_t app_metrics_collect(struct app_metrics *a, kith_time now_us, struct met
     uint32_t n = 0;
 
     for (uint32_t i = a->count; i-- > 0;) {
-        const struct app_metric *f = &a->items[i];
-        bool late = is_late(f, now_us);
+        const struct app_metric *app = &a->items[i];
+        bool stale = is_stale(app, now_us);
 
-        if (now_us - f->at_us > f->interval_us + APP_METRICS_EXPIRY) {
+        if (now_us - app->reported_us > app->interval_us + APP_METRICS_EXPIRY) {
             remove_app(a, i);
             continue;
         }
         for (unsigned k = 0; k < APP_METRICS_SERIES; k++)
             ret[n++] = (struct metric_value){
-                .series = bytes_str(
-                    arena_printf(mem, BYTES_FMT "/%s", BYTES_ARG(f->prefix), series_defs[k].name)),
-                .value = late ? METRIC_UNKNOWN : f->values[k],
+                .series = bytes_str(arena_printf(mem, BYTES_FMT "/%s", BYTES_ARG(app->prefix),
+                                                 series_defs[k].name)),
+                .value = stale ? METRIC_UNKNOWN : app->values[k],
                 .unit = series_defs[k].unit};
     }
     return n;

@@ -21,7 +21,7 @@
 
 struct app_metric {
     struct bytes prefix; /* prefix of the series names; owned */
-    kith_time at_us, interval_us;
+    kith_time reported_us, interval_us;
     uint64_t values[APP_METRICS_SERIES];
 };
 

@@ -19,10 +19,10 @@ struct request_ctx {
 
 static void get_settings(const struct request_ctx *q)
 {
-    struct audit_settings now = audit_settings_now(q->turn->state);
+    struct audit_settings current = audit_load_settings(q->turn->state);
     struct buf out = {0};
 
-    audit_settings_encode(&out, &now);
+    audit_settings_encode(&out, &current);
     reply_send(q->turn, q->in, WIRE_AUDIT_SETTINGS, &out);
     buf_deinit(&out);
 }
@@ -32,7 +32,7 @@ static const char *validate_settings(const struct context *c, const struct audit
 {
     struct wire_error err;
 
-    if (members_feature(c->catalog.members) < FEATURE_AUDIT)
+    if (members_feature_level(c->catalog.members) < FEATURE_AUDIT)
         return "some hosts run a version that has no audit log: upgrade them first";
     if (wanted->size_bytes < AUDIT_SIZE_MIN)
         return "each host keeps at least 64KiB of its audit log";
@@ -46,13 +46,13 @@ static const char *validate_settings(const struct context *c, const struct audit
 static void reply_settings_stored(const struct request_ctx *q,
                                   const struct put_audit_settings *request)
 {
-    struct audit_settings now = audit_settings_now(q->turn->state);
+    struct audit_settings current = audit_load_settings(q->turn->state);
     struct confirm_rows rows = {0};
     struct buf text = {0}, out = {0};
 
-    if (now.on) {
+    if (current.on) {
         buf_str(&text, "the audit log is on (");
-        audit_print_settings(&text, now.size_bytes, now.age_ms, now.all);
+        audit_print_settings(&text, current.size_bytes, current.age_ms, current.all);
         buf_str(&text, "): `kith audit` shows it");
     } else {
         buf_str(&text, "the audit log is off; existing lines are kept");
@@ -60,7 +60,7 @@ static void reply_settings_stored(const struct request_ctx *q,
     done_encode(&out, &(struct done){.text = buf_bytes(&text)});
     buf_deinit(&text);
     if (request->ack.kind != ACK_KIND_HERE)
-        confirm_unpushed(&rows, q->turn);
+        confirm_add_local_writes(&rows, q->turn);
     confirm_respond(q->context, q->turn, q->in, &request->ack, &rows, WIRE_DONE, buf_bytes(&out));
     confirm_rows_deinit(&rows);
     buf_deinit(&out);
@@ -69,7 +69,7 @@ static void reply_settings_stored(const struct request_ctx *q,
 static void put_settings(const struct request_ctx *q, const struct put_audit_settings *request)
 {
     struct turn *t = q->turn;
-    struct audit_settings wanted = audit_settings_now(t->state);
+    struct audit_settings wanted = audit_load_settings(t->state);
     struct buf value = {0};
 
     wanted.on = request->on;
@@ -110,7 +110,7 @@ static const struct member *find_host(struct request_ctx *q, struct bytes name)
 }
 
 /* Returns true if this host must handle the request. Otherwise forwards or fails it. */
-static bool is_for_this_host(struct request_ctx *q, struct bytes name, enum wire_kind kind)
+static bool route_to_host(struct request_ctx *q, struct bytes name, enum wire_kind kind)
 {
     if (q->wait.forwarded || !name.len)
         return true;
@@ -130,12 +130,12 @@ static void get_page(struct request_ctx *q, const struct get_audit *request)
 {
     struct audit *a = q->context->audit;
 
-    if (!is_for_this_host(q, request->node, WIRE_GET_AUDIT) ||
+    if (!route_to_host(q, request->node, WIRE_GET_AUDIT) ||
         !reads_add(q->reads, q->context, q->turn, &q->wait))
         return;
     if (request->part == AUDIT_PART_RESIDENCY && !request->file)
         audit_write_outflow(a, q->turn);
-    audit_read(a, q->turn, q->wait.number, q->in->payload);
+    audit_read(a, q->turn, q->wait.id, q->in->payload);
 }
 
 /* Responds with signed heads (latest hashes) of a host's audit chain: a new one for this host's own chain, otherwise
@@ -147,19 +147,19 @@ static void get_heads(struct request_ctx *q, const struct get_audit_heads *reque
     struct turn *t = q->turn;
     struct buf note = {0}, out = {0};
 
-    if (!is_for_this_host(q, request->node, WIRE_GET_AUDIT_HEADS))
+    if (!route_to_host(q, request->node, WIRE_GET_AUDIT_HEADS))
         return;
     const struct member *subject = find_host(q, request->of);
 
     if (!subject)
         return;
-    struct audit_heads witnessed = witness_heads(
+    struct audit_heads witnessed = witness_get_heads(
         &a->witness, &subject->id, t->wall_us / KITH_MS - (int64_t)a->settings.age_ms, mem);
 
     if (ulid_equal(&subject->id, &a->self) && a->chain.number)
         audit_sign(a, t, &note);
     struct bytes own = buf_bytes(&note);
-    uint64_t before = effects_wait(t->out, own.len ? state_unstored(t->state) : 0);
+    uint64_t before = effects_wait(t->out, own.len ? state_unstored_token(t->state) : 0);
 
     audit_heads_encode(&out,
                        own.len ? &(struct audit_heads){.notes = &own, .notes_n = 1} : &witnessed);
@@ -211,7 +211,7 @@ void audit_requests_complete(struct reads *r, struct context *c, struct turn *t,
     struct buf out = {0};
     struct read_wait w;
 
-    audit_flush_done(c->audit, t, e);
+    audit_on_flush_done(c->audit, t, e);
     if (!e->request || !reads_take(r, e->request, &w))
         return;
     if (e->unread.len || audit_page_decode(&page, e->answer, /* mem= */ NULL, &err) != 0) {

@@ -22,15 +22,15 @@ static void request_backup(struct backups *backups, struct turn *t, const struct
                            struct bytes path)
 {
     struct backup_wait *w = &backups->waits[backups->count++];
-    uint64_t before = effects_wait(t->out, state_unstored(t->state));
+    uint64_t before = effects_wait(t->out, state_unstored_token(t->state));
 
-    *w = (struct backup_wait){.number = ++backups->last,
+    *w = (struct backup_wait){.id = ++backups->last_id,
                               .route = in->route,
                               .correlation = in->envelope->correlation,
                               .path = bytes_of(mem_copy(path.data, path.len), path.len)};
     effects_add(t->out, &(struct effect){.kind = EFFECT_BACKUP,
                                          .wait = t->out->wait,
-                                         .backup = {.number = w->number, .path = w->path}});
+                                         .backup = {.number = w->id, .path = w->path}});
     effects_wait(t->out, before);
 }
 
@@ -70,13 +70,13 @@ static void reply_backed_up(struct turn *t, const struct incoming *in, struct by
     buf_deinit(&out);
 }
 
-void backup_done(struct backups *b, struct turn *t, const struct event_backed_up *e)
+void backup_on_done(struct backups *b, struct turn *t, const struct event_backed_up *e)
 {
     for (uint32_t k = 0; k < b->count; k++) {
         struct envelope envelope = {.correlation = b->waits[k].correlation};
         struct incoming in = {.envelope = &envelope, .route = b->waits[k].route};
 
-        if (b->waits[k].number != e->number)
+        if (b->waits[k].id != e->number)
             continue;
         if (e->why.len)
             turn_fail(t, &in, FAIL_CODE_REJECTED, "no backup was made: " BYTES_FMT,

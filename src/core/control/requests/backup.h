@@ -10,18 +10,18 @@
 #define BACKUPS_MAX 4u
 
 struct backup_wait {
-    uint64_t number, route, correlation;
+    uint64_t id, route, correlation;
     struct bytes path; /* owned */
 };
 
 struct backups { /* zero-initialize for an empty set */
     struct backup_wait waits[BACKUPS_MAX];
     uint32_t count;
-    uint64_t last;
+    uint64_t last_id;
 };
 
 void backups_deinit(struct backups *b);
 void backup_receive(struct backups *backups, struct turn *t, const struct incoming *in);
-void backup_done(struct backups *backups, struct turn *t, const struct event_backed_up *e);
+void backup_on_done(struct backups *backups, struct turn *t, const struct event_backed_up *e);
 
 #endif

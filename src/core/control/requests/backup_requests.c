@@ -46,18 +46,18 @@ static bool fail_no_backups(struct request_ctx *a, const struct service *s)
 static bool find_source(struct request_ctx *a, const struct service *s, struct bytes from,
                         struct backup_source *ret)
 {
-    const struct service *owner = from.len ? catalog_named(&a->c->catalog, from) : s;
+    const struct service *owner = from.len ? catalog_find_current(&a->c->catalog, from) : s;
     struct bytes origin = restore_drill_origin(service_spec(&a->c->catalog, s));
     const struct service *drilled =
-        origin.len && from.len ? catalog_named(&a->c->catalog, origin) : NULL;
-    const struct service *keys = owner && owner->backed_up ? owner : drilled ? drilled : s;
+        origin.len && from.len ? catalog_find_current(&a->c->catalog, origin) : NULL;
+    const struct service *configured = owner && owner->backed_up ? owner : drilled ? drilled : s;
 
-    if (from.len && !label_ok(from))
+    if (from.len && !label_is_valid(from))
         return REFUSE(a, REJECTED, "\"" BYTES_FMT "\" is not the name of a service",
                       BYTES_ARG(from));
-    if (!keys->backed_up)
+    if (!configured->backed_up)
         return fail_no_backups(a, owner ? owner : s);
-    *ret = backup_source_of(service_spec(&a->c->catalog, keys)->backup,
+    *ret = backup_source_of(service_spec(&a->c->catalog, configured)->backup,
                             from.len ? from : s->row.name, &a->mem);
     return true;
 }
@@ -83,7 +83,7 @@ static bool check_slot_ready(struct request_ctx *a, const struct service *s,
         return REFUSE(a, REJECTED, "the data of " BYTES_FMT " is moving: wait until that is done",
                       BYTES_ARG(s->row.name));
     if (status.activity >= BACKUP_ACTIVITY_FETCHING ||
-        (backup_request_of(&other, a->t, &s->id, &scope->slot, &status, &a->mem) &&
+        (backup_find_request(&other, a->t, &s->id, &scope->slot, &status, &a->mem) &&
          !ulid_equal(&other.id, id)))
         return REFUSE(a, REJECTED,
                       "another request for " BYTES_FMT " is under way: `kith backups " BYTES_FMT
@@ -118,7 +118,7 @@ static bool fail_no_data(struct request_ctx *a, const struct service *s, struct 
                       BYTES_FMT " has no slot " BYTES_FMT " with data: `kith backups " BYTES_FMT
                                 "` lists them",
                       BYTES_ARG(s->row.name), BYTES_ARG(slot), BYTES_ARG(s->row.name));
-    if (!backup_has_directory(spec) && !backup_volume_names(spec, names))
+    if (!backup_has_directory(spec) && !backup_list_volumes(spec, names))
         return REFUSE(a, REJECTED, BYTES_FMT " has no data directory and no writable volume",
                       BYTES_ARG(s->row.name));
     return REFUSE(a, NOT_READY,
@@ -131,12 +131,12 @@ static bool submit_requests(struct request_ctx *a, const struct service *s, stru
                             struct backup_request_row request)
 {
     const struct backup_scope *all;
-    uint32_t n = backup_scopes(&all, &a->c->catalog, s, &a->mem), first = 0;
+    uint32_t n = backup_list_scopes(&all, &a->c->catalog, s, &a->mem), first = 0;
 
     if (ulid_is_zero(&request.id))
         request.id = turn_ulid(a->t);
     request.node = a->c->self;
-    request.until_ms = a->t->wall_us / KITH_MS + BACKUP_ACCEPT_MS;
+    request.until_ms = a->t->wall_us / KITH_MS + BACKUP_REQUEST_TTL_MS;
     while (slot.len && first < n && !bytes_equal(all[first].slot_name, slot))
         first++;
     if (first == n)
@@ -156,10 +156,10 @@ static bool submit_requests(struct request_ctx *a, const struct service *s, stru
     }
     struct waiter client = waiter_of(a->in);
 
-    waiter_done(&client, a->t,
-                bytes_str(arena_printf(&a->mem, "the %s of " BYTES_FMT " is request %s",
-                                       request.restore ? "restore" : "backup",
-                                       BYTES_ARG(s->row.name), ulid_text(&request.id).s)));
+    waiter_respond_done(&client, a->t,
+                        bytes_str(arena_printf(&a->mem, "the %s of " BYTES_FMT " is request %s",
+                                               request.restore ? "restore" : "backup",
+                                               BYTES_ARG(s->row.name), ulid_text(&request.id).s)));
     return true;
 }
 
@@ -173,11 +173,12 @@ static bool handle_start_backup(struct request_ctx *a, const struct start_backup
 }
 
 /* Restoring into a copy of a service must not overwrite a volume that the original uses. */
-static bool shares_no_volume(struct request_ctx *a, const struct service *s, struct bytes from)
+static bool check_no_shared_volume(struct request_ctx *a, const struct service *s,
+                                   struct bytes from)
 {
-    const struct service *owner = from.len ? catalog_named(&a->c->catalog, from) : NULL;
+    const struct service *owner = from.len ? catalog_find_current(&a->c->catalog, from) : NULL;
     struct bytes names[BACKUP_PARTS_MAX];
-    uint32_t n = backup_volume_names(service_spec(&a->c->catalog, s), names);
+    uint32_t n = backup_list_volumes(service_spec(&a->c->catalog, s), names);
 
     for (uint32_t k = 0; owner && owner != s && service_exists(&a->c->catalog, owner) && k < n;
          k++) {
@@ -199,7 +200,7 @@ static bool handle_restore(struct request_ctx *a, const struct restore_backup *r
     if (r->snapshot.len && r->at_ms)
         return REFUSE(a, REJECTED, "give a snapshot or a time, not both");
     return find_service(a, r->service, &s) && find_source(a, s, r->from, &request.source) &&
-           shares_no_volume(a, s, r->from) && submit_requests(a, s, r->slot, request);
+           check_no_shared_volume(a, s, r->from) && submit_requests(a, s, r->slot, request);
 }
 
 /* ---- reading a repository ---- */
@@ -215,11 +216,11 @@ static bool read_repository(struct request_ctx *a, enum backup_task task,
                    ulid_is_zero(&a->reads->waits[k].node);
     if (readers >= READERS_MAX)
         return REFUSE(a, BUSY, "this host is reading too many repositories: try again");
-    const char *error = backup_order_open(&order, a->c, a->t, source, &a->mem);
+    const char *error = backup_order_set_source(&order, a->c, a->t, source, &a->mem);
 
     if (!error && reads_add(a->reads, a->c, a->t, &a->wait))
         backup_order_send(a->t, &order,
-                          a->wait.number |
+                          a->wait.id |
                               (task == BACKUP_TASK_LIST ? LISTS_SNAPSHOTS : READS_SECRETS));
     backup_order_wipe(&order);
     return !error || REFUSE(a, REJECTED, "cannot open the repository: %s", error);
@@ -234,7 +235,7 @@ static bool list_snapshots(struct request_ctx *a, const struct get_snapshots *r)
 
     if (!find_service(a, r->service, &s) || !find_source(a, s, r->from, &source))
         return false;
-    if (a->wait.forwarded || !backup_scopes(&scopes, &a->c->catalog, s, &a->mem) ||
+    if (a->wait.forwarded || !backup_list_scopes(&scopes, &a->c->catalog, s, &a->mem) ||
         ulid_equal(&scopes->node, &a->c->self) || !node_is_alive(&a->c->catalog, &scopes->node))
         return read_repository(a, BACKUP_TASK_LIST, &source);
     a->wait.node = scopes->node;
@@ -269,7 +270,7 @@ void backup_request_receive(struct reads *r, struct context *c, struct turn *t,
         backup_list_respond(c, t, in);
     else if (wire_decode(request, type, in->payload, &a.mem, &err) != 0)
         reads_fail(t, &a.wait, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
-    else if (members_feature(c->catalog.members) < FEATURE_BACKUPS)
+    else if (members_feature_level(c->catalog.members) < FEATURE_BACKUPS)
         reads_fail(t, &a.wait, FAIL_CODE_REJECTED,
                    "some hosts run a version without backups: upgrade them first");
     else if (kind == WIRE_START_BACKUP)
@@ -293,7 +294,7 @@ static bool set_secret(const struct context *c, struct turn *t, const struct bac
 
     keys_mac(&key, bytes_of(c->own_key.secret.b, sizeof(c->own_key.secret.b)),
              "kith restored secret", ulid_bytes(&nonce));
-    struct secret_row row = {.value = sealed_value(secret->name, secret->value, &key, mem),
+    struct secret_row row = {.value = sealed_value_make(secret->name, secret->value, &key, mem),
                              .set_ms = t->wall_us / KITH_MS,
                              .set_by = bytes_str("backup")};
     int r = sealing_put(c, t, secret->name, row, &key);
@@ -316,7 +317,7 @@ static void set_secrets(const struct context *c, struct turn *t, const struct re
         bool exists = state_get(t->state, TABLE_ID_SECRET, secret->name) != NULL;
         struct buf *names = exists ? &kept : &set;
 
-        ok = label_ok(secret->name) && (exists || set_secret(c, t, secret, &mem));
+        ok = label_is_valid(secret->name) && (exists || set_secret(c, t, secret, &mem));
         buf_printf(names, "%s" BYTES_FMT, names->len ? ", " : "", BYTES_ARG(secret->name));
     }
     const char *text =
@@ -324,8 +325,8 @@ static void set_secrets(const struct context *c, struct turn *t, const struct re
                      kept.len ? "; already set, and unchanged: " : "", buf_cstr(&kept));
 
     if (ok)
-        waiter_done(&(struct waiter){w->route, w->correlation}, t,
-                    wire_text_make(&mem, bytes_str(text), DONE_TEXT_MAX));
+        waiter_respond_done(&(struct waiter){w->route, w->correlation}, t,
+                            wire_text_sanitize(&mem, bytes_str(text), DONE_TEXT_MAX));
     else
         reads_fail(t, w, FAIL_CODE_REJECTED,
                    "not all secrets could be stored: see `kith secret list`");
@@ -337,10 +338,10 @@ static void set_secrets(const struct context *c, struct turn *t, const struct re
 bool backup_request_complete(struct reads *r, struct context *c, struct turn *t,
                              const struct event_data_moved *e)
 {
-    const uint64_t marks = LISTS_SNAPSHOTS | READS_SECRETS;
+    const uint64_t flags = LISTS_SNAPSHOTS | READS_SECRETS;
     struct read_wait w;
 
-    if (!(e->number & marks) || !reads_take(r, e->number & ~marks, &w))
+    if (!(e->number & flags) || !reads_take(r, e->number & ~flags, &w))
         return false;
     if (e->why.len)
         reads_fail(t, &w, FAIL_CODE_REJECTED, BYTES_FMT, BYTES_ARG(e->why));

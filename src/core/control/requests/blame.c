@@ -38,7 +38,7 @@ static void add_finding(struct blame_query *q, const struct blame_entry *entry, 
 
 static struct bytes move_to_arena(struct blame_query *q, struct buf *text)
 {
-    struct bytes ret = wire_text_make(q->mem, buf_bytes(text), BLAME_ENTRY_WHAT_MAX);
+    struct bytes ret = wire_text_sanitize(q->mem, buf_bytes(text), BLAME_ENTRY_WHAT_MAX);
 
     buf_deinit(text);
     return ret;
@@ -133,16 +133,16 @@ static void add_commands(struct blame_query *q)
 
 static void add_rollbacks(struct blame_query *q)
 {
-    struct bytes all = ulid_bytes(&q->service);
+    struct bytes prefix = ulid_bytes(&q->service);
 
-    for (const struct row *row = state_first(q->state, TABLE_ID_VERSION, all); row;
-         row = state_next(q->state, row, all)) {
+    for (const struct row *row = state_first(q->state, TABLE_ID_VERSION, prefix); row;
+         row = state_next(q->state, row, prefix)) {
         struct version_row verdict;
         struct buf text = {0};
         struct ulid spec;
 
         memcpy(spec.b, row->key.data + sizeof(spec.b), sizeof(spec.b));
-        if (!version_verdict(q->state, &q->service, &spec, &verdict, q->mem) || !verdict.bad)
+        if (!version_read_verdict(q->state, &q->service, &spec, &verdict, q->mem) || !verdict.bad)
             continue;
         buf_printf(&text, "rolled back to the previous version: " BYTES_FMT,
                    BYTES_ARG(verdict.why));
@@ -184,9 +184,9 @@ static void add_placements(struct blame_query *q, const struct service *s)
     struct placement *p;
     uint32_t slots = 0;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
-        struct placement_move first = slot_moves_first(p);
+        struct placement_move first = slot_moves_make_first(p);
 
         if (slots++ == BLAME_SLOTS)
             return;
@@ -302,7 +302,7 @@ void blame_answer(const struct context *c, struct turn *t, const struct incoming
     struct wire_error err;
 
     if (get_blame_decode(&request, in->payload, &mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else
         run_blame_query(&q, t, in, &request);
     mem_free(q.found);

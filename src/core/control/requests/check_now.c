@@ -10,9 +10,9 @@
 #include <stdarg.h>
 
 struct check_target {
-    uint64_t number;     /* local check number (health.h) or correlation id; 0 once finished */
-    kith_time until_us;  /* deadline of a forwarded check */
-    enum fail_code code; /* error code for the result's `problem` */
+    uint64_t id;           /* local check number (health.h) or correlation id; 0 once finished */
+    kith_time deadline_us; /* deadline of a forwarded check */
+    enum fail_code code;   /* error code for the result's `problem` */
 };
 
 struct check_request {
@@ -24,36 +24,36 @@ struct check_request {
     struct arena mem;             /* owns both arrays and all strings */
 };
 
-void check_requests_deinit(struct check_requests *a)
+void check_requests_deinit(struct check_requests *req)
 {
-    for (uint32_t k = 0; k < a->count; k++)
-        arena_deinit(&a->items[k].mem);
-    mem_free(a->items);
+    for (uint32_t k = 0; k < req->count; k++)
+        arena_deinit(&req->items[k].mem);
+    mem_free(req->items);
 }
 
 /* ---- responses ---- */
 
 /* The response is held until the checks' state changes are on disk. */
-static void send_response(struct turn *t, const struct check_request *a, enum wire_kind kind,
+static void send_response(struct turn *t, const struct check_request *req, enum wire_kind kind,
                           struct bytes payload)
 {
     struct forwarded wrapped = {.kind = (uint16_t)kind, .payload = payload};
-    uint64_t before = effects_wait(t->out, state_unstored(t->state));
+    uint64_t before = effects_wait(t->out, state_unstored_token(t->state));
     struct buf out = {0};
 
-    if (a->forwarded) {
+    if (req->forwarded) {
         forwarded_encode(&out, &wrapped);
-        post_reply(t->post, t->out, a->route, WIRE_FORWARDED, buf_bytes(&out), a->correlation);
+        post_reply(t->post, t->out, req->route, WIRE_FORWARDED, buf_bytes(&out), req->correlation);
     } else {
-        post_reply(t->post, t->out, a->route, kind, payload, a->correlation);
+        post_reply(t->post, t->out, req->route, kind, payload, req->correlation);
     }
     effects_wait(t->out, before);
     buf_deinit(&out);
 }
 
-static void fail_request(struct turn *t, const struct check_request *a, enum fail_code code,
+static void fail_request(struct turn *t, const struct check_request *req, enum fail_code code,
                          const char *format, ...) __attribute__((format(printf, 4, 5)));
-static void fail_request(struct turn *t, const struct check_request *a, enum fail_code code,
+static void fail_request(struct turn *t, const struct check_request *req, enum fail_code code,
                          const char *format, ...)
 {
     struct failed response = {.code = code};
@@ -65,47 +65,47 @@ static void fail_request(struct turn *t, const struct check_request *a, enum fai
     response.text = wire_text_format(&mem, FAILED_TEXT_MAX, format, args);
     va_end(args);
     failed_encode(&out, &response);
-    send_response(t, a, WIRE_FAILED, buf_bytes(&out));
+    send_response(t, req, WIRE_FAILED, buf_bytes(&out));
     buf_deinit(&out);
     arena_deinit(&mem);
 }
 
 /* If no check could run, the whole request fails with the first problem. */
-static void send_results(struct turn *t, const struct check_request *a)
+static void send_results(struct turn *t, const struct check_request *req)
 {
-    struct check_results response = {.results = a->results, .results_n = a->count};
+    struct check_results response = {.results = req->results, .results_n = req->count};
     struct buf out = {0};
     uint32_t k = 0;
 
-    while (k < a->count && a->results[k].problem.len)
+    while (k < req->count && req->results[k].problem.len)
         k++;
-    if (k == a->count) {
-        fail_request(t, a, a->targets[0].code, BYTES_FMT, BYTES_ARG(a->results[0].problem));
+    if (k == req->count) {
+        fail_request(t, req, req->targets[0].code, BYTES_FMT, BYTES_ARG(req->results[0].problem));
     } else {
         check_results_encode(&out, &response);
-        send_response(t, a, WIRE_CHECK_RESULTS, buf_bytes(&out));
+        send_response(t, req, WIRE_CHECK_RESULTS, buf_bytes(&out));
     }
     buf_deinit(&out);
 }
 
-static void finish_target(struct check_request *a, uint32_t k)
+static void finish_target(struct check_request *req, uint32_t k)
 {
-    a->targets[k].number = 0;
-    a->pending--;
+    req->targets[k].id = 0;
+    req->pending--;
 }
 
-static void fail_target(struct check_request *a, uint32_t k, enum fail_code code,
+static void fail_target(struct check_request *req, uint32_t k, enum fail_code code,
                         const char *format, ...) __attribute__((format(printf, 4, 5)));
-static void fail_target(struct check_request *a, uint32_t k, enum fail_code code,
+static void fail_target(struct check_request *req, uint32_t k, enum fail_code code,
                         const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
-    a->results[k].problem = wire_text_format(&a->mem, CHECK_RESULT_PROBLEM_MAX, format, args);
+    req->results[k].problem = wire_text_format(&req->mem, CHECK_RESULT_PROBLEM_MAX, format, args);
     va_end(args);
-    a->targets[k].code = code;
-    finish_target(a, k);
+    req->targets[k].code = code;
+    finish_target(req, k);
 }
 
 /* Responds to the completed requests in arrival order, and frees them. */
@@ -127,22 +127,22 @@ static void flush_completed(struct check_requests *requests, struct turn *t)
 /* ---- starting checks ---- */
 
 static void start_local_check(struct locals *locals, struct context *c, struct turn *t,
-                              struct check_request *a, uint32_t k)
+                              struct check_request *req, uint32_t k)
 {
-    struct check_result *result = &a->results[k];
+    struct check_result *result = &req->results[k];
     struct local *i = local_find(locals, &result->instance);
 
     if (!i || i->phase != PHASE_UP)
-        fail_target(a, k, FAIL_CODE_REJECTED, "it does not run here now: " BYTES_FMT,
+        fail_target(req, k, FAIL_CODE_REJECTED, "it does not run here now: " BYTES_FMT,
                     BYTES_ARG(i ? buf_bytes(&i->reason) : bytes_str("it is gone")));
     else if (i->spec->check.kind == CHECK_KIND_NONE)
-        fail_target(a, k, FAIL_CODE_REJECTED,
+        fail_target(req, k, FAIL_CODE_REJECTED,
                     BYTES_FMT " has no check: it is healthy while its process runs",
                     BYTES_ARG(i->spec->name));
     else if (i->in_startup)
-        fail_target(a, k, FAIL_CODE_REJECTED, "it has not passed its startup check yet");
+        fail_target(req, k, FAIL_CODE_REJECTED, "it has not passed its startup check yet");
     else
-        a->targets[k].number = checking_now(c, t, i, &result->shared);
+        req->targets[k].id = checking_run_now(c, t, i, &result->shared);
 }
 
 /* The check's timeout, plus the time to detect a lost result, plus the round trip. */
@@ -156,23 +156,23 @@ static kith_time remote_timeout_us(struct context *c, const struct instance *i)
 }
 
 static void forward_check(struct check_requests *requests, struct context *c, struct turn *t,
-                          const struct incoming *in, struct check_request *a, uint32_t k,
+                          const struct incoming *in, struct check_request *req, uint32_t k,
                           const struct instance *i)
 {
-    struct check_result *result = &a->results[k];
-    struct check_target *target = &a->targets[k];
+    struct check_result *result = &req->results[k];
+    struct check_target *target = &req->targets[k];
     const struct member *m = members_get(c->catalog.members, &result->node);
     struct bytes uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};
     struct ulid_text id = ulid_text(&result->instance);
-    struct check_now one = {.what = bytes_str(id.s)};
+    struct check_now check = {.what = bytes_str(id.s)};
     struct buf inner = {0}, out = {0};
 
     if (!uri.len || !node_is_alive(&c->catalog, &result->node)) {
-        fail_target(a, k, FAIL_CODE_NOT_READY, "its host, " BYTES_FMT ", is unreachable",
+        fail_target(req, k, FAIL_CODE_NOT_READY, "its host, " BYTES_FMT ", is unreachable",
                     BYTES_ARG(result->node_name));
         return;
     }
-    check_now_encode(&inner, &one);
+    check_now_encode(&inner, &check);
     struct forward request = {
         .kind = WIRE_CHECK_NOW,
         .payload = buf_bytes(&inner),
@@ -180,35 +180,35 @@ static void forward_check(struct check_requests *requests, struct context *c, st
         .principal_name = wire_text_clip(in->who.name, FORWARD_PRINCIPAL_NAME_MAX),
     };
 
-    target->number = CHECK_NOW_ID_BASE + ++requests->last;
-    target->until_us = t->now_us + remote_timeout_us(c, i);
+    target->id = CHECK_NOW_ID_BASE + ++requests->last_id;
+    target->deadline_us = t->now_us + remote_timeout_us(c, i);
     forward_encode(&out, &request);
-    post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), target->number);
+    post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), target->id);
     buf_deinit(&inner);
     buf_deinit(&out);
 }
 
 static void start_target(struct locals *locals, struct check_requests *requests, struct context *c,
-                         struct turn *t, const struct incoming *in, struct check_request *a,
+                         struct turn *t, const struct incoming *in, struct check_request *req,
                          const struct instance *i)
 {
-    uint32_t k = a->count++;
+    uint32_t k = req->count++;
     const struct ulid *node = instance_node(i);
 
-    a->pending++;
-    a->results[k] = (struct check_result){
+    req->pending++;
+    req->results[k] = (struct check_result){
         .instance = *instance_id(i),
-        .service = arena_bytes(&a->mem, i->service->row.name),
+        .service = arena_bytes(&req->mem, i->service->row.name),
         .node = *node,
-        .node_name = arena_bytes(&a->mem, node_name(&c->catalog, node)),
+        .node_name = arena_bytes(&req->mem, node_name(&c->catalog, node)),
         .state = i->state,
     };
     if (ulid_equal(node, &c->self))
-        start_local_check(locals, c, t, a, k);
-    else if (a->forwarded) /* no second hop */
-        fail_target(a, k, FAIL_CODE_NOT_FOUND, "it is not on the host that was asked");
+        start_local_check(locals, c, t, req, k);
+    else if (req->forwarded) /* no second hop */
+        fail_target(req, k, FAIL_CODE_NOT_FOUND, "it is not on the host that was asked");
     else
-        forward_check(requests, c, t, in, a, k, i);
+        forward_check(requests, c, t, in, req, k, i);
 }
 
 /* ---- resolving the targets ---- */
@@ -219,49 +219,49 @@ static uint32_t count_placed(const struct context *c, const struct service *s)
     struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(s))
-        count += instance_placed(&c->catalog, i);
+        count += instance_is_placed(&c->catalog, i);
     return count;
 }
 
 /* Fails a request whose name matches no service or instance that Kith runs. */
 static void refuse_unknown(const struct endpoint_set *ep, const struct context *c, struct turn *t,
-                           const struct check_request *a, struct bytes what)
+                           const struct check_request *req, struct bytes what)
 {
     struct ulid id = registrar_id(what);
     struct arena mem = {0};
 
-    if (registrations_any(ep, c, what) || registrations_find(ep, c, &id))
+    if (registrations_has_any(ep, c, what) || registrations_find(ep, c, &id))
         fail_request(
-            t, a, FAIL_CODE_REJECTED,
+            t, req, FAIL_CODE_REJECTED,
             BYTES_FMT
             " is registered, not run by Kith: the client that registered it reports its health",
             BYTES_ARG(what));
     else
-        fail_request(t, a, FAIL_CODE_NOT_FOUND, "%s", find_instance_failure(c, what, &mem));
+        fail_request(t, req, FAIL_CODE_NOT_FOUND, "%s", find_instance_error_text(c, what, &mem));
     arena_deinit(&mem);
 }
 
 /* Returns the number of instances to check, or 0 after failing the request. */
 static uint32_t count_targets(const struct endpoint_set *ep, const struct check_requests *requests,
                               const struct context *c, struct turn *t,
-                              const struct check_request *a, struct bytes what)
+                              const struct check_request *req, struct bytes what)
 {
     const struct service *s = catalog_find(&c->catalog, what);
     uint32_t count = s ? count_placed(c, s) : find_instance(c, what) != NULL;
 
     if (!s && count == 0)
-        refuse_unknown(ep, c, t, a, what);
+        refuse_unknown(ep, c, t, req, what);
     else if (count == 0)
-        fail_request(t, a, FAIL_CODE_REJECTED, "no instance of " BYTES_FMT " is placed anywhere",
+        fail_request(t, req, FAIL_CODE_REJECTED, "no instance of " BYTES_FMT " is placed anywhere",
                      BYTES_ARG(what));
     else if (count > CHECK_TARGETS_MAX)
         fail_request(
-            t, a, FAIL_CODE_REJECTED,
+            t, req, FAIL_CODE_REJECTED,
             BYTES_FMT
             " has %u instances, and at most %u can be checked together: name one by its id",
             BYTES_ARG(what), count, CHECK_TARGETS_MAX);
     else if (requests->count == CHECK_REQUESTS_MAX)
-        fail_request(t, a, FAIL_CODE_BUSY, "too many checks are pending: try again");
+        fail_request(t, req, FAIL_CODE_BUSY, "too many checks are pending: try again");
     else
         return count;
     return 0;
@@ -276,18 +276,18 @@ static void start_request(struct locals *locals, struct check_requests *requests
 
     if (!requests->items) {
         requests->items = mem_alloc(CHECK_REQUESTS_MAX * sizeof(*requests->items));
-        requests->last = forwarding_first(t);
+        requests->last_id = forwarding_initial_id(t);
     }
-    struct check_request *a = &requests->items[requests->count++];
+    struct check_request *req = &requests->items[requests->count++];
 
-    *a = *requester;
-    a->targets = arena_array(&a->mem, count, sizeof(*a->targets));
-    a->results = arena_array(&a->mem, count, sizeof(*a->results));
+    *req = *requester;
+    req->targets = arena_array(&req->mem, count, sizeof(*req->targets));
+    req->results = arena_array(&req->mem, count, sizeof(*req->results));
     if (!s)
-        start_target(locals, requests, c, t, in, a, find_instance(c, what));
+        start_target(locals, requests, c, t, in, req, find_instance(c, what));
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (instance_placed(&c->catalog, i))
-            start_target(locals, requests, c, t, in, a, i);
+        if (instance_is_placed(&c->catalog, i))
+            start_target(locals, requests, c, t, in, req, i);
     }
     flush_completed(requests, t);
     c->dirty = true; /* recompute the deadline */
@@ -314,67 +314,68 @@ void check_now_on_request(struct control *c, struct turn *t, const struct incomi
 
 /* ---- results ---- */
 
-void check_now_checked(struct locals *locals, struct check_requests *requests, struct turn *t,
-                       const struct event_checked *e)
+void check_now_on_result(struct locals *locals, struct check_requests *requests, struct turn *t,
+                         const struct event_checked *e)
 {
     const struct local *i = local_find(locals, &e->instance);
 
     for (uint32_t k = 0; i && k < requests->count; k++) {
-        struct check_request *a = &requests->items[k];
+        struct check_request *req = &requests->items[k];
 
-        for (uint32_t n = 0; n < a->count; n++) {
-            struct check_result *result = &a->results[n];
+        for (uint32_t n = 0; n < req->count; n++) {
+            struct check_result *result = &req->results[n];
 
-            if (a->targets[n].number != e->number || !ulid_equal(&result->instance, &e->instance))
+            if (req->targets[n].id != e->number || !ulid_equal(&result->instance, &e->instance))
                 continue;
             result->ok = e->ok;
             result->state = i->state;
-            result->output = wire_text_make(&a->mem, e->text, CHECK_RESULT_OUTPUT_MAX);
+            result->output = wire_text_sanitize(&req->mem, e->text, CHECK_RESULT_OUTPUT_MAX);
             result->took_us = e->took_us > 0 ? (uint64_t)e->took_us : 0;
-            finish_target(a, n);
+            finish_target(req, n);
         }
     }
     flush_completed(requests, t);
 }
 
-static void apply_remote_result(struct check_request *a, uint32_t k,
+static void apply_remote_result(struct check_request *req, uint32_t k,
                                 const struct forwarded *response)
 {
-    struct check_result *result = &a->results[k];
+    struct check_result *result = &req->results[k];
     struct check_results remote;
     struct failed failed;
     struct arena mem = {0};
     struct wire_error err;
 
     if (response->kind == WIRE_FAILED && !failed_decode(&failed, response->payload, &mem, &err)) {
-        fail_target(a, k, failed.code, BYTES_FMT, BYTES_ARG(failed.text));
+        fail_target(req, k, failed.code, BYTES_FMT, BYTES_ARG(failed.text));
     } else if (response->kind == WIRE_CHECK_RESULTS &&
                !check_results_decode(&remote, response->payload, &mem, &err) &&
                remote.results_n == 1 &&
                ulid_equal(&remote.results[0].instance, &result->instance)) {
         result->ok = remote.results[0].ok;
         result->state = remote.results[0].state;
-        result->output = arena_bytes(&a->mem, remote.results[0].output);
+        result->output = arena_bytes(&req->mem, remote.results[0].output);
         result->took_us = remote.results[0].took_us;
         result->shared = remote.results[0].shared;
-        finish_target(a, k);
+        finish_target(req, k);
     } else {
-        fail_target(a, k, FAIL_CODE_NOT_READY, "its host's response cannot be decoded");
+        fail_target(req, k, FAIL_CODE_NOT_READY, "its host's response cannot be decoded");
     }
     arena_deinit(&mem);
 }
 
-static void match_remote_result(struct check_request *a, const struct incoming *in,
+static void match_remote_result(struct check_request *req, const struct incoming *in,
                                 const struct forwarded *response)
 {
-    for (uint32_t k = 0; k < a->count; k++) {
-        if (a->targets[k].number == in->envelope->correlation &&
-            ulid_equal(&a->results[k].node, &in->who.id))
-            apply_remote_result(a, k, response);
+    for (uint32_t k = 0; k < req->count; k++) {
+        if (req->targets[k].id == in->envelope->correlation &&
+            ulid_equal(&req->results[k].node, &in->who.id))
+            apply_remote_result(req, k, response);
     }
 }
 
-bool check_now_forwarded(struct check_requests *requests, struct turn *t, const struct incoming *in)
+bool check_now_on_response(struct check_requests *requests, struct turn *t,
+                           const struct incoming *in)
 {
     struct forwarded response;
     struct arena mem = {0};
@@ -394,47 +395,48 @@ bool check_now_forwarded(struct check_requests *requests, struct turn *t, const 
 
 /* ---- timeouts ---- */
 
-static void expire_local_check(const struct locals *locals, struct check_request *a, uint32_t k)
+static void expire_local_check(const struct locals *locals, struct check_request *req, uint32_t k)
 {
-    const struct local *i = local_find(locals, &a->results[k].instance);
+    const struct local *i = local_find(locals, &req->results[k].instance);
 
     if (!i || i->phase != PHASE_UP)
-        fail_target(a, k, FAIL_CODE_REJECTED,
+        fail_target(req, k, FAIL_CODE_REJECTED,
                     "it was stopped, or exited, before its check finished");
-    else if (!i->health.pending || i->health.number != a->targets[k].number)
-        fail_target(a, k, FAIL_CODE_NOT_READY, "the result of its check was lost: try again");
+    else if (!i->health.pending || i->health.number != req->targets[k].id)
+        fail_target(req, k, FAIL_CODE_NOT_READY, "the result of its check was lost: try again");
 }
 
 static kith_time expire_remote_check(const struct context *c, const struct turn *t,
-                                     struct check_request *a, uint32_t k)
+                                     struct check_request *req, uint32_t k)
 {
-    struct bytes name = a->results[k].node_name;
+    struct bytes name = req->results[k].node_name;
 
-    if (!node_is_alive(&c->catalog, &a->results[k].node))
-        fail_target(a, k, FAIL_CODE_NOT_READY, "its host, " BYTES_FMT ", is gone", BYTES_ARG(name));
-    else if (t->now_us >= a->targets[k].until_us)
-        fail_target(a, k, FAIL_CODE_NOT_READY, "its host, " BYTES_FMT ", did not respond in time",
+    if (!node_is_alive(&c->catalog, &req->results[k].node))
+        fail_target(req, k, FAIL_CODE_NOT_READY, "its host, " BYTES_FMT ", is gone",
+                    BYTES_ARG(name));
+    else if (t->now_us >= req->targets[k].deadline_us)
+        fail_target(req, k, FAIL_CODE_NOT_READY, "its host, " BYTES_FMT ", did not respond in time",
                     BYTES_ARG(name));
     else
-        return a->targets[k].until_us;
+        return req->targets[k].deadline_us;
     return KITH_NEVER;
 }
 
-kith_time check_now_settle(struct locals *locals, struct check_requests *requests,
-                           struct context *c, struct turn *t)
+kith_time check_now_reconcile(struct locals *locals, struct check_requests *requests,
+                              struct context *c, struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
 
     for (uint32_t n = 0; n < requests->count; n++) {
-        struct check_request *a = &requests->items[n];
+        struct check_request *req = &requests->items[n];
 
-        for (uint32_t k = 0; k < a->count; k++) {
-            if (!a->targets[k].number)
+        for (uint32_t k = 0; k < req->count; k++) {
+            if (!req->targets[k].id)
                 continue;
-            if (ulid_equal(&a->results[k].node, &c->self))
-                expire_local_check(locals, a, k);
+            if (ulid_equal(&req->results[k].node, &c->self))
+                expire_local_check(locals, req, k);
             else
-                at_us = kith_time_min(at_us, expire_remote_check(c, t, a, k));
+                at_us = kith_time_min(at_us, expire_remote_check(c, t, req, k));
         }
     }
     flush_completed(requests, t);

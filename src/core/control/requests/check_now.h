@@ -28,22 +28,22 @@ struct check_request;
 struct check_requests {          /* zero-initialize for an empty set */
     struct check_request *items; /* owned */
     uint32_t count;
-    uint64_t last;
+    uint64_t last_id;
 };
 
-void check_requests_deinit(struct check_requests *a);
+void check_requests_deinit(struct check_requests *req);
 
 /* Handles an authorized check_now. `forwarded` is set if it arrived inside a `forward` message. */
 void check_now_on_request(struct control *c, struct turn *t, const struct incoming *in,
                           bool forwarded);
 /* Call when a local check has finished, after its result has been applied to the instance. */
-void check_now_checked(struct locals *locals, struct check_requests *requests, struct turn *t,
-                       const struct event_checked *e);
+void check_now_on_result(struct locals *locals, struct check_requests *requests, struct turn *t,
+                         const struct event_checked *e);
 /* Handles a `forwarded` response. Returns false if the correlation id is below this module's range. */
-bool check_now_forwarded(struct check_requests *requests, struct turn *t,
-                         const struct incoming *in);
+bool check_now_on_response(struct check_requests *requests, struct turn *t,
+                           const struct incoming *in);
 /* Fails the checks that can no longer finish. Returns the next deadline. */
-kith_time check_now_settle(struct locals *locals, struct check_requests *requests,
-                           struct context *c, struct turn *t);
+kith_time check_now_reconcile(struct locals *locals, struct check_requests *requests,
+                              struct context *c, struct turn *t);
 
 #endif

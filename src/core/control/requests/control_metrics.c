@@ -29,20 +29,20 @@ struct collector {
 };
 
 /* `value` is in thousandths for counts, percentages and milliseconds. */
-static void add_metric(struct collector *w, const char *series, uint64_t value,
+static void add_metric(struct collector *col, const char *series, uint64_t value,
                        enum figure_unit unit, bool additive)
 {
-    w->metrics[w->metrics_n++] = (struct metric_value){
+    col->metrics[col->metrics_n++] = (struct metric_value){
         .series = bytes_str(series), .value = value, .unit = unit, .adds_up = additive};
 }
 
-static struct bytes instance_prefix(struct collector *w, const struct local *i,
+static struct bytes instance_prefix(struct collector *col, const struct local *i,
                                     const struct service *s)
 {
     struct buf slot = {0};
 
     slot_print(&slot, &i->slot);
-    const char *name = arena_printf(&w->mem, "instance/" BYTES_FMT "/" BYTES_FMT,
+    const char *name = arena_printf(&col->mem, "instance/" BYTES_FMT "/" BYTES_FMT,
                                     BYTES_ARG(s->row.name), BYTES_ARG(buf_bytes(&slot)));
 
     buf_deinit(&slot);
@@ -50,80 +50,80 @@ static struct bytes instance_prefix(struct collector *w, const struct local *i,
 }
 
 /* Records whether the instance meets its latency SLO, by the application's p95 or else by the mean check latency. */
-static void add_latency_slo(struct collector *w, const struct service *s, struct bytes name,
+static void add_latency_slo(struct collector *col, const struct service *s, struct bytes name,
                             uint64_t checks_us)
 {
-    const struct service_spec *spec = service_spec(&w->c->catalog, s);
-    uint64_t p95_us = app_metrics_p95(w->apps, name, w->now_us);
+    const struct service_spec *spec = service_spec(&col->c->catalog, s);
+    uint64_t p95_us = app_metrics_p95(col->apps, name, col->now_us);
 
     if (!spec || !spec->sla.latency_p95_ms)
         return;
     p95_us = p95_us == METRIC_UNKNOWN ? checks_us : p95_us;
     if (p95_us != METRIC_UNKNOWN)
         p95_us = p95_us <= spec->sla.latency_p95_ms * 1000ull ? HUNDRED_PERCENT : 0;
-    add_metric(w, arena_printf(&w->mem, BYTES_FMT "/in_time", BYTES_ARG(name)), p95_us,
+    add_metric(col, arena_printf(&col->mem, BYTES_FMT "/in_time", BYTES_ARG(name)), p95_us,
                FIGURE_UNIT_PERCENT, /* additive= */ false);
 }
 
-static void count_starting(struct collector *w, const struct service *s)
+static void count_starting(struct collector *col, const struct service *s)
 {
     const char *series =
-        arena_printf(&w->mem, "service/" BYTES_FMT "/" METRIC_STARTING, BYTES_ARG(s->row.name));
+        arena_printf(&col->mem, "service/" BYTES_FMT "/" METRIC_STARTING, BYTES_ARG(s->row.name));
 
-    for (uint32_t i = 0; i < w->metrics_n; i++) {
-        if (bytes_equal_str(w->metrics[i].series, series)) {
-            w->metrics[i].value += 1000;
+    for (uint32_t i = 0; i < col->metrics_n; i++) {
+        if (bytes_equal_str(col->metrics[i].series, series)) {
+            col->metrics[i].value += 1000;
             return;
         }
     }
-    add_metric(w, series, 1000, FIGURE_UNIT_COUNT, /* additive= */ false);
+    add_metric(col, series, 1000, FIGURE_UNIT_COUNT, /* additive= */ false);
 }
 
-static void collect_instance(struct collector *w, struct local *i, const struct service *s)
+static void collect_instance(struct collector *col, struct local *i, const struct service *s)
 {
     struct control_metrics_since *since = &i->metrics;
-    struct bytes name = instance_prefix(w, i, s);
+    struct bytes name = instance_prefix(col, i, s);
     uint64_t none = UINT64_MAX;
 
-    add_metric(w, arena_printf(&w->mem, BYTES_FMT "/restarts", BYTES_ARG(name)),
+    add_metric(col, arena_printf(&col->mem, BYTES_FMT "/restarts", BYTES_ARG(name)),
                1000ull * (i->restarts - since->restarts), FIGURE_UNIT_COUNT, /* additive= */ true);
-    add_metric(w, arena_printf(&w->mem, BYTES_FMT "/checks", BYTES_ARG(name)),
+    add_metric(col, arena_printf(&col->mem, BYTES_FMT "/checks", BYTES_ARG(name)),
                since->checks ? 100000ull * since->passed / since->checks : none,
                FIGURE_UNIT_PERCENT,
                /* additive= */ false);
-    add_metric(w, arena_printf(&w->mem, BYTES_FMT "/check_latency", BYTES_ARG(name)),
+    add_metric(col, arena_printf(&col->mem, BYTES_FMT "/check_latency", BYTES_ARG(name)),
                since->checks ? since->took_us / since->checks : none, FIGURE_UNIT_MS,
                /* additive= */ false);
-    add_latency_slo(w, s, name, since->checks ? since->took_us / since->checks : none);
+    add_latency_slo(col, s, name, since->checks ? since->took_us / since->checks : none);
     bool starting =
         !i->run_ms && (!i->started_ok || since->ready_pid != i->pid); /* never for jobs */
 
-    w->processes[w->processes_n++] =
+    col->processes[col->processes_n++] =
         (struct metric_process){.of = name, .pid = i->pid, .instance = i->id, .starting = starting};
     if (starting)
-        count_starting(w, s);
+        count_starting(col, s);
     *since = (struct control_metrics_since){.restarts = i->restarts,
                                             .ready_pid = i->started_ok ? i->pid : 0};
 }
 
-static void collect_instances(struct collector *w)
+static void collect_instances(struct collector *col)
 {
     struct local *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(w->locals))
+    TREE_FOREACH_FROM(i, local_tree, locals_first(col->locals))
     {
-        const struct service *s = catalog_get(&w->c->catalog, &i->service);
+        const struct service *s = catalog_get(&col->c->catalog, &i->service);
 
         if (s && s->row.name.len && i->phase != PHASE_IDLE)
-            collect_instance(w, i, s);
+            collect_instance(col, i, s);
     }
 }
 
-static bool runs_here(const struct collector *w, const struct service *s)
+static bool runs_here(const struct collector *col, const struct service *s)
 {
     struct local *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(w->locals))
+    TREE_FOREACH_FROM(i, local_tree, locals_first(col->locals))
     {
         if (i->phase != PHASE_IDLE && ulid_equal(&i->service, &s->id))
             return true;
@@ -131,114 +131,119 @@ static bool runs_here(const struct collector *w, const struct service *s)
     return false;
 }
 
-static void add_availability(struct collector *w, const struct service *s)
+static void add_availability(struct collector *col, const struct service *s)
 {
-    const struct catalog *c = &w->c->catalog;
+    const struct catalog *c = &col->c->catalog;
     const struct service_spec *spec = service_spec(c, s);
 
-    if (spec && spec->sla.available_ppm && service_wanted(c, s))
-        add_metric(w,
-                   arena_printf(&w->mem, "service/" BYTES_FMT "/available", BYTES_ARG(s->row.name)),
-                   service_healthy(c, s) ? HUNDRED_PERCENT : 0, FIGURE_UNIT_PERCENT,
-                   /* additive= */ false);
+    if (spec && spec->sla.available_ppm && service_wanted_count(c, s))
+        add_metric(
+            col, arena_printf(&col->mem, "service/" BYTES_FMT "/available", BYTES_ARG(s->row.name)),
+            service_count_healthy(c, s) ? HUNDRED_PERCENT : 0, FIGURE_UNIT_PERCENT,
+            /* additive= */ false);
 }
 
-static void collect_services(struct collector *w, bool here, uint32_t *left)
+static void collect_services(struct collector *col, bool here, uint32_t *left)
 {
-    const struct context *c = w->c;
+    const struct context *c = col->c;
     const struct service *s;
 
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (!s->row.name.len || !service_has_spec(s) || *left == 0 || runs_here(w, s) != here)
+        if (!s->row.name.len || !service_has_spec(s) || *left == 0 || runs_here(col, s) != here)
             continue;
         (*left)--;
-        add_metric(
-            w, arena_printf(&w->mem, "service/" BYTES_FMT "/healthy", BYTES_ARG(s->row.name)),
-            1000ull * service_healthy(&c->catalog, s), FIGURE_UNIT_COUNT, /* additive= */ false);
-        add_metric(w, arena_printf(&w->mem, "service/" BYTES_FMT "/wanted", BYTES_ARG(s->row.name)),
-                   1000ull * service_wanted(&c->catalog, s), FIGURE_UNIT_COUNT,
+        add_metric(col,
+                   arena_printf(&col->mem, "service/" BYTES_FMT "/healthy", BYTES_ARG(s->row.name)),
+                   1000ull * service_count_healthy(&c->catalog, s), FIGURE_UNIT_COUNT,
                    /* additive= */ false);
-        add_availability(w, s);
+        add_metric(col,
+                   arena_printf(&col->mem, "service/" BYTES_FMT "/wanted", BYTES_ARG(s->row.name)),
+                   1000ull * service_wanted_count(&c->catalog, s), FIGURE_UNIT_COUNT,
+                   /* additive= */ false);
+        add_availability(col, s);
     }
 }
 
 /* Returns the CPU and memory series patterns of the local services with vertical autoscaling. */
-static const struct bytes *list_resize_patterns(struct collector *w, uint32_t *ret_n)
+static const struct bytes *list_resize_patterns(struct collector *col, uint32_t *ret_n)
 {
-    struct bytes *ret = w->c->catalog.scaled
-                            ? arena_array(&w->mem, 2 * (size_t)w->c->catalog.known, sizeof(*ret))
-                            : NULL;
+    struct bytes *ret =
+        col->c->catalog.autoscaled_n
+            ? arena_array(&col->mem, 2 * (size_t)col->c->catalog.known_n, sizeof(*ret))
+            : NULL;
     const struct service *s;
 
     *ret_n = 0;
     if (!ret)
         return NULL;
-    SERVICES_FOREACH(s, &w->c->catalog)
+    SERVICES_FOREACH(s, &col->c->catalog)
     {
-        const struct scale_spec *scale = demand_scale_spec(&w->c->catalog, s);
+        const struct scale_spec *scale = demand_scale_spec(&col->c->catalog, s);
 
-        if (!scale || !resizing_is_enabled(scale) || !runs_here(w, s) ||
+        if (!scale || !resizing_is_enabled(scale) || !runs_here(col, s) ||
             *ret_n + 2 > RESIZE_PATTERNS_MAX)
             continue;
         ret[(*ret_n)++] = bytes_str(
-            arena_printf(&w->mem, "instance/" BYTES_FMT "/*/cpu", BYTES_ARG(s->row.name)));
+            arena_printf(&col->mem, "instance/" BYTES_FMT "/*/cpu", BYTES_ARG(s->row.name)));
         ret[(*ret_n)++] = bytes_str(
-            arena_printf(&w->mem, "instance/" BYTES_FMT "/*/memory", BYTES_ARG(s->row.name)));
+            arena_printf(&col->mem, "instance/" BYTES_FMT "/*/memory", BYTES_ARG(s->row.name)));
     }
     return ret;
 }
 
-static uint32_t count_locals(const struct collector *w)
+static uint32_t count_locals(const struct collector *col)
 {
     struct local *i;
     uint32_t n = 0;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(w->locals))
+    TREE_FOREACH_FROM(i, local_tree, locals_first(col->locals))
     n++;
     return n;
 }
 
-void control_metrics_measure(struct control_metrics *f, struct mesh_report *mesh, struct context *c,
-                             const struct locals *all, struct alerts *alerts,
+void control_metrics_measure(struct control_metrics *cm, struct mesh_report *mesh,
+                             struct context *c, const struct locals *all, struct alerts *alerts,
                              struct scaling *scaling, struct turn *t)
 {
-    struct collector w = {.c = c, .locals = all, .apps = &f->apps, .now_us = t->now_us};
-    uint32_t locals = count_locals(&w), left = CONTROL_METRICS_SERVICES_MAX;
+    struct collector col = {.c = c, .locals = all, .apps = &cm->apps, .now_us = t->now_us};
+    uint32_t locals = count_locals(&col), left = CONTROL_METRICS_SERVICES_MAX;
     uint64_t commands = c->counts.commands_accepted + c->counts.commands_rejected;
     uint32_t anomaly_series_n;
     const struct bytes *anomaly_series =
-        rules_anomaly_series(&alerts->rules, &w.mem, &anomaly_series_n);
-    uint32_t needs_n;
-    const struct bytes *needs = list_resize_patterns(&w, &needs_n);
+        rules_anomaly_series(&alerts->rules, &col.mem, &anomaly_series_n);
+    uint32_t resize_series_n;
+    const struct bytes *resize_series = list_resize_patterns(&col, &resize_series_n);
 
-    w.metrics = arena_array(&w.mem,
-                            1 + locals * (INSTANCE_SERIES + 1) +
-                                APP_METRICS_MAX * APP_METRICS_SERIES + SERVICE_SERIES * left +
-                                MESH_REPORT_SERVICES * MESH_REPORT_SERIES + SCALING_MAX,
-                            sizeof(*w.metrics));
-    w.processes = arena_array(&w.mem, locals, sizeof(*w.processes));
-    add_metric(&w, "kith/commands", 1000 * (commands - f->commands_reported), FIGURE_UNIT_COUNT,
+    col.metrics = arena_array(&col.mem,
+                              1 + locals * (INSTANCE_SERIES + 1) +
+                                  APP_METRICS_MAX * APP_METRICS_SERIES + SERVICE_SERIES * left +
+                                  MESH_REPORT_SERVICES * MESH_REPORT_SERIES + SCALING_MAX,
+                              sizeof(*col.metrics));
+    col.processes = arena_array(&col.mem, locals, sizeof(*col.processes));
+    add_metric(&col, "kith/commands", 1000 * (commands - cm->commands_reported), FIGURE_UNIT_COUNT,
                /* additive= */ true);
-    f->commands_reported = commands;
-    collect_instances(&w);
-    w.metrics_n += app_metrics_collect(&f->apps, t->now_us, w.metrics + w.metrics_n, &w.mem);
-    w.metrics_n += mesh_report_metrics(mesh, t->now_us, w.metrics + w.metrics_n, &w.mem);
-    facts_add(&alerts->facts, w.metrics, w.metrics_n);
+    cm->commands_reported = commands;
+    collect_instances(&col);
+    col.metrics_n +=
+        app_metrics_collect(&cm->apps, t->now_us, col.metrics + col.metrics_n, &col.mem);
+    col.metrics_n += mesh_report_sample(mesh, t->now_us, col.metrics + col.metrics_n, &col.mem);
+    facts_add(&alerts->facts, col.metrics, col.metrics_n);
     demand_measure(&scaling->demand, c, &alerts->facts, &mesh->status, t);
-    w.metrics_n += scaling_metrics(scaling, c, t->now_us, w.metrics + w.metrics_n, &w.mem);
-    collect_services(&w, /* here= */ true, &left);
-    collect_services(&w, /* here= */ false, &left);
+    col.metrics_n +=
+        scaling_collect_metrics(scaling, c, t->now_us, col.metrics + col.metrics_n, &col.mem);
+    collect_services(&col, /* here= */ true, &left);
+    collect_services(&col, /* here= */ false, &left);
     effects_add(t->out, &(struct effect){.kind = EFFECT_METRICS,
-                                         .figures = {.figures = w.metrics,
-                                                     .figures_n = w.metrics_n,
-                                                     .processes = w.processes,
-                                                     .processes_n = w.processes_n,
+                                         .figures = {.figures = col.metrics,
+                                                     .figures_n = col.metrics_n,
+                                                     .processes = col.processes,
+                                                     .processes_n = col.processes_n,
                                                      .odd = anomaly_series,
                                                      .odd_n = anomaly_series_n,
-                                                     .needs = needs,
-                                                     .needs_n = needs_n}});
-    arena_deinit(&w.mem);
+                                                     .needs = resize_series,
+                                                     .needs_n = resize_series_n}});
+    arena_deinit(&col.mem);
 }
 
 /* ---- history requests ---- */
@@ -315,20 +320,20 @@ static bool has_history(const struct context *c, const struct ulid *node)
     return !m || !m->row || m->row->feature >= FEATURE_HISTORY;
 }
 
-static void read_here(const struct control_metrics *f, struct reads *r, struct context *c,
-                      struct turn *t, const struct incoming *in, struct read_wait *w)
+static void read_locally(const struct control_metrics *cm, struct reads *r, struct context *c,
+                         struct turn *t, const struct incoming *in, struct read_wait *w)
 {
-    if (!f->enabled)
+    if (!cm->enabled)
         reads_fail(t, w, FAIL_CODE_NOT_FOUND,
                    "this host keeps no history: it was started with --history off");
     else if (reads_add(r, c, t, w))
         effects_add(t->out, &(struct effect){
                                 .kind = EFFECT_READ_HISTORY,
-                                .read_history = {.request = w->number, .question = in->payload},
+                                .read_history = {.request = w->id, .question = in->payload},
                             });
 }
 
-void control_metrics_get(const struct control_metrics *f, struct reads *r, struct context *c,
+void control_metrics_get(const struct control_metrics *cm, struct reads *r, struct context *c,
                          struct turn *t, const struct incoming *in, bool forwarded)
 {
     struct read_wait w = reads_begin(r, in, forwarded);
@@ -340,13 +345,13 @@ void control_metrics_get(const struct control_metrics *f, struct reads *r, struc
     if (get_history_decode(&request, in->payload, &mem, &err)) {
         reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else if (forwarded) {
-        read_here(f, r, c, t, in, &w);
+        read_locally(cm, r, c, t, in, &w);
     } else if (!choose_node(c, &request, &node)) {
         reads_fail(t, &w, FAIL_CODE_NOT_FOUND,
                    "there is no host \"" BYTES_FMT "\", or the name is ambiguous: give its id",
                    BYTES_ARG(request.node));
     } else if (ulid_equal(&node, &c->self)) {
-        read_here(f, r, c, t, in, &w);
+        read_locally(cm, r, c, t, in, &w);
     } else if (!has_history(c, &node)) {
         reads_fail(t, &w, FAIL_CODE_NOT_FOUND, "its version of kithd keeps no history");
     } else {
@@ -356,7 +361,7 @@ void control_metrics_get(const struct control_metrics *f, struct reads *r, struc
     arena_deinit(&mem);
 }
 
-void control_metrics_read(struct reads *r, struct turn *t, const struct event_history_read *e)
+void control_metrics_on_read(struct reads *r, struct turn *t, const struct event_history_read *e)
 {
     struct read_wait w;
 

@@ -24,14 +24,14 @@ struct alerts;
 struct scaling;
 
 /* Emits EFFECT_METRICS. The host-local metrics also feed the alert rules and autoscaling. */
-void control_metrics_measure(struct control_metrics *f, struct mesh_report *mesh, struct context *c,
-                             const struct locals *locals, struct alerts *alerts,
+void control_metrics_measure(struct control_metrics *cm, struct mesh_report *mesh,
+                             struct context *c, const struct locals *locals, struct alerts *alerts,
                              struct scaling *scaling, struct turn *t);
 
 /* Handles an authorized get_history. `forwarded` is set if it arrived inside a `forward` message. */
-void control_metrics_get(const struct control_metrics *f, struct reads *r, struct context *c,
+void control_metrics_get(const struct control_metrics *cm, struct reads *r, struct context *c,
                          struct turn *t, const struct incoming *in, bool forwarded);
 /* Responds to the get_history request that waited for this read. */
-void control_metrics_read(struct reads *r, struct turn *t, const struct event_history_read *e);
+void control_metrics_on_read(struct reads *r, struct turn *t, const struct event_history_read *e);
 
 #endif

@@ -84,7 +84,7 @@ void data_answer(struct context *c, struct turn *t, const struct incoming *in)
     struct wire_error err;
 
     if (get_data_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         arena_deinit(&mem);
         return;
     }

@@ -49,7 +49,7 @@ static void print_backup(struct buf *out, const struct survey *s, int64_t saved_
 
 static void print_copy(struct buf *out, struct survey *s, const struct volume *v)
 {
-    struct failover_prediction prediction = data_risks_failover(
+    struct failover_prediction prediction = data_risks_predict_failover(
         s->catalog, s->turn, v, s->lost_n ? s->lost : &v->home, s->lost_n ? s->lost_n : 1, &s->mem);
 
     if (!prediction.has_copy) {
@@ -96,7 +96,7 @@ static void add_volume(struct survey *s, const struct volume *v)
         return;
     print_copy(&text, s, v);
     buf_str(&text, "; ");
-    print_backup(&text, s, s->catalog->backed_up ? last_backup_ms(s, v) : 0);
+    print_backup(&text, s, s->catalog->backed_up_n ? last_backup_ms(s, v) : 0);
     add_line(s, arena_printf(&s->mem, "volume " BYTES_FMT, BYTES_ARG(v->name)), &v->home, &text);
 }
 
@@ -108,7 +108,8 @@ static void add_directories(struct survey *s, const struct service *service)
         service_spec(s->catalog, service)->data != DATA_KIND_STATE ||
         volumes_directory_of(&s->catalog->volumes, service_spec(s->catalog, service)))
         return;
-    for (uint32_t k = 0, n = backup_scopes(&scopes, s->catalog, service, &s->mem); k < n; k++) {
+    for (uint32_t k = 0, n = backup_list_scopes(&scopes, s->catalog, service, &s->mem); k < n;
+         k++) {
         const struct backup_scope *scope = &scopes[k];
         struct buf text = {0};
 

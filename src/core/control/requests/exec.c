@@ -9,7 +9,7 @@ static void exec_locally(struct reads *r, struct context *c, struct turn *t, str
 {
     if (reads_add(r, c, t, w))
         effects_add(t->out, &(struct effect){.kind = EFFECT_EXEC,
-                                             .exec = {.request = w->number,
+                                             .exec = {.request = w->id,
                                                       .instance = w->instance,
                                                       .question = payload,
                                                       .node = c->self}});

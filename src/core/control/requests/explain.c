@@ -52,8 +52,8 @@ static bool is_mounted(const struct container_spec *container, struct bytes path
 
 /* Warns of each VOLUME of the image that no mount covers, once a host has pulled the image. Compose services get
  * such volumes automatically. */
-static void why_image(struct lines *l, const struct context *c, const struct turn *t,
-                      const struct service *s)
+static void add_image_warnings(struct lines *l, const struct context *c, const struct turn *t,
+                               const struct service *s)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
     struct image_row image;
@@ -80,12 +80,12 @@ static const struct placement *find_unhealthy_slot(const struct context *c, cons
 {
     struct placement *p;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         if (!service_wants_slot(&c->catalog, s, &p->slot) || ulid_is_zero(&p->row.node))
             continue;
         *ret = catalog_placed_instance(&c->catalog, p);
-        if (!*ret || !instance_healthy(&c->catalog, *ret))
+        if (!*ret || !instance_is_healthy(&c->catalog, *ret))
             return p;
     }
     return NULL;
@@ -99,10 +99,10 @@ static bool explain_data(struct buf *text, const struct place *place, const stru
     struct ulid holder;
     kith_time at_us = KITH_NEVER;
 
-    if (!hold_bound_host(&c->catalog, &place->lost, &now, s, p, &holder, &at_us) ||
+    if (!hold_find_bound_host(&c->catalog, &place->lost, &now, s, p, &holder, &at_us) ||
         node_is_alive(&c->catalog, &holder))
         return false;
-    const struct volume *volume = volumes_anchor(&c->catalog, service_spec(&c->catalog, s));
+    const struct volume *volume = volumes_find_anchor(&c->catalog, service_spec(&c->catalog, s));
     struct buf slot = {0};
 
     if (volume && ulid_equal(&volume->home, &holder) && volume->pool.standbys_n) {
@@ -181,7 +181,7 @@ static struct bytes explain_job(const struct catalog *c, const struct service *s
     const struct placement *p = catalog_placement(s, &slot);
     struct buf text = {0};
 
-    if (!service_active(c, s) || (p && !ulid_is_zero(&p->row.node)) ||
+    if (!service_is_active(c, s) || (p && !ulid_is_zero(&p->row.node)) ||
         (service_spec(c, s)->job.kind == JOB_KIND_ONCE && p && !p->row.waits_ms) ||
         host_fit_exists(c, s, tally))
         return (struct bytes){0};
@@ -204,7 +204,7 @@ struct bytes explain_problem(const struct place *place, const struct context *c,
 
     if (s->row.desired == DESIRED_REMOVED)
         return bytes_str("is being removed");
-    if (!service_health_missing(&c->catalog, s))
+    if (!service_count_missing(&c->catalog, s))
         return s->job ? explain_job(&c->catalog, s, tally) : (struct bytes){0};
     p = find_unhealthy_slot(c, s, &i);
     if (!p) {
@@ -228,7 +228,7 @@ struct bytes explain_problem(const struct place *place, const struct context *c,
             buf_printf(&text, "%s, " BYTES_FMT, instance_state_name((enum instance_state)i->state),
                        BYTES_ARG(instance_decode(i, mem)->reason));
     }
-    struct bytes ret = wire_text_make(mem, buf_bytes(&text), SERVICE_INFO_PROBLEM_MAX);
+    struct bytes ret = wire_text_sanitize(mem, buf_bytes(&text), SERVICE_INFO_PROBLEM_MAX);
 
     buf_deinit(&text);
     buf_deinit(&slot);
@@ -241,10 +241,10 @@ struct bytes explain_broken_rule(const struct catalog *c, const struct service *
     struct placement *p;
     struct buf text = {0};
 
-    if (!affinity_concerns(c, s) || !service_active(c, s))
+    if (!affinity_concerns(c, s) || !service_is_active(c, s))
         return (struct bytes){0};
-    tally_service(tally, c, s);
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    tally_select_service(tally, c, s);
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         const struct tally_host *h = tally_find(tally, &p->row.node);
 
@@ -260,7 +260,7 @@ struct bytes explain_broken_rule(const struct catalog *c, const struct service *
     return ret;
 }
 
-static void why_placement(struct lines *l, const struct context *c, const struct placement *p)
+static void add_placement(struct lines *l, const struct context *c, const struct placement *p)
 {
     struct buf slot = {0};
 
@@ -284,7 +284,7 @@ static void why_placement(struct lines *l, const struct context *c, const struct
 static bool is_unconfirmed(const struct catalog *c, const struct instance *i)
 {
     return instance_state_has_process((enum instance_state)i->state) &&
-           !node_is_alive(c, instance_node(i)) && !instance_healthy(c, i);
+           !node_is_alive(c, instance_node(i)) && !instance_is_healthy(c, i);
 }
 
 static const char *state_text(const struct catalog *c, const struct instance *i)
@@ -305,7 +305,7 @@ static const char *reason_text(struct lines *l, const struct catalog *c, const s
                         instance_state_name((enum instance_state)i->state), BYTES_ARG(reason));
 }
 
-static void why_instance(struct lines *l, const struct context *c, const struct instance *i)
+static void add_instance(struct lines *l, const struct context *c, const struct instance *i)
 {
     const struct instance_row *reported = instance_decode(i, &l->mem);
     const struct service *s = i->service;
@@ -319,7 +319,7 @@ static void why_instance(struct lines *l, const struct context *c, const struct 
     if (is_unconfirmed(&c->catalog, i))
         lines_add(l, "%s", reason_text(l, &c->catalog, i));
     else if (!node_is_alive(&c->catalog, instance_node(i)))
-        lines_add(l, instance_healthy(&c->catalog, i)
+        lines_add(l, instance_is_healthy(&c->catalog, i)
                          ? "its host's daemon is down, but the instance responds"
                          : "its host does not respond, so it does not count as healthy");
     if (!is_unconfirmed(&c->catalog, i))
@@ -332,25 +332,25 @@ static void why_instance(struct lines *l, const struct context *c, const struct 
         lines_add(l, "it waits for " BYTES_FMT, BYTES_ARG(reported->waits[k]));
     if (reported->restarts)
         lines_add(l, "it was restarted %u times", reported->restarts);
-    if (p && !instance_placed(&c->catalog, i))
+    if (p && !instance_is_placed(&c->catalog, i))
         lines_add(l, "its slot was reassigned:");
     if (p)
-        why_placement(l, c, p);
+        add_placement(l, c, p);
     else
         lines_add(l, "it no longer has a placement");
 }
 
-static void why_ignored_need(struct lines *l, const struct catalog *c, const struct service *s,
+static void add_ignored_need(struct lines *l, const struct catalog *c, const struct service *s,
                              const struct service *need)
 {
     struct buf why = {0};
 
-    edges_explain_held(&why, c, s, need);
+    edges_explain_ignored(&why, c, s, need);
     lines_add(l, "needs " BYTES_FMT ": ignored, %s", BYTES_ARG(need->row.name), buf_cstr(&why));
     buf_deinit(&why);
 }
 
-static void why_needs(struct lines *l, const struct context *c, const struct service *s)
+static void add_needs(struct lines *l, const struct context *c, const struct service *s)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
 
@@ -360,19 +360,20 @@ static void why_needs(struct lines *l, const struct context *c, const struct ser
         if (!need)
             lines_add(l, "needs " BYTES_FMT ", which does not exist", BYTES_ARG(spec->needs[k]));
         else if (graph_edge_state(c->catalog.graph, &s->id, &need->id) == GRAPH_HELD)
-            why_ignored_need(l, &c->catalog, s, need);
+            add_ignored_need(l, &c->catalog, s, need);
         else if (need->job)
             lines_add(l, "needs a successful run of " BYTES_FMT ": %s", BYTES_ARG(need->row.name),
-                      service_succeeded(need) ? "one has succeeded" : "none has succeeded yet");
+                      service_has_succeeded(need) ? "one has succeeded" : "none has succeeded yet");
         else
             lines_add(l, "needs " BYTES_FMT ": %u of %u healthy", BYTES_ARG(need->row.name),
-                      service_healthy(&c->catalog, need), service_wanted(&c->catalog, need));
+                      service_count_healthy(&c->catalog, need),
+                      service_wanted_count(&c->catalog, need));
     }
 }
 
 /* Warns of unknown names in mesh.allow. Apply accepts them, since the service may be created later, but a typo would
  * lock out the intended caller. */
-static void why_allowed(struct lines *l, const struct context *c, const struct service *s)
+static void add_allow_warnings(struct lines *l, const struct context *c, const struct service *s)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
 
@@ -383,12 +384,12 @@ static void why_allowed(struct lines *l, const struct context *c, const struct s
     }
 }
 
-static void why_count(struct lines *l, struct context *c, struct turn *t, const struct service *s)
+static void add_summary(struct lines *l, struct context *c, struct turn *t, const struct service *s)
 {
     struct arena mem = {0};
     struct realm realm;
 
-    if (realm_rows_standby_service(t->state, s->row.name, &realm, &mem))
+    if (realm_is_standby_service(t->state, s->row.name, &realm, &mem))
         lines_add(l,
                   "it belongs to the realm " BYTES_FMT ", which runs in " BYTES_FMT
                   " (`kith standby`)",
@@ -400,18 +401,18 @@ static void why_count(struct lines *l, struct context *c, struct turn *t, const 
         jobs_explain(l, c, t, s);
     } else {
         lines_add(l, "service " BYTES_FMT " should be %s: %u of %u healthy", BYTES_ARG(s->row.name),
-                  desired_name(s->row.desired), service_healthy(&c->catalog, s),
-                  service_wanted(&c->catalog, s));
+                  desired_name(s->row.desired), service_count_healthy(&c->catalog, s),
+                  service_wanted_count(&c->catalog, s));
     }
 }
 
 /* Adds a line if the placement violates an affinity rule. */
-static void why_rule_violated(struct lines *l, const struct catalog *c, const struct service *s,
-                              const struct placement *p, struct tally *tally)
+static void add_rule_violation(struct lines *l, const struct catalog *c, const struct service *s,
+                               const struct placement *p, struct tally *tally)
 {
     if (!affinity_concerns(c, s) || !service_wants_slot(c, s, &p->slot) || placement_is_moving(p))
         return;
-    tally_service(tally, c, s);
+    tally_select_service(tally, c, s);
     const struct tally_host *h = tally_find(tally, &p->row.node);
     struct buf why = {0};
 
@@ -426,16 +427,16 @@ static void why_rule_violated(struct lines *l, const struct catalog *c, const st
 
 /* Warns if a host of the service has more memory reserved than it can allocate. An update can cause this, since it
  * keeps an instance on its host without checking the capacity. */
-static void why_overcommitted(struct lines *l, const struct catalog *c, const struct service *s,
-                              struct tally *tally)
+static void add_overcommit_warning(struct lines *l, const struct catalog *c,
+                                   const struct service *s, struct tally *tally)
 {
     const struct service_spec *spec = service_spec(c, s);
     struct placement *p;
 
-    if (!spec || !spec->resources.memory_bytes || !service_active(c, s))
+    if (!spec || !spec->resources.memory_bytes || !service_is_active(c, s))
         return;
-    tally_service(tally, c, s);
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    tally_select_service(tally, c, s);
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         const struct tally_host *h = tally_find(tally, &p->row.node);
 
@@ -453,7 +454,7 @@ static void why_overcommitted(struct lines *l, const struct catalog *c, const st
     }
 }
 
-static void why_service(struct lines *l, const struct place *place, struct context *c,
+static void add_service(struct lines *l, const struct place *place, struct context *c,
                         struct turn *t, const struct service *s)
 {
     struct arena mem = {0};
@@ -464,31 +465,31 @@ static void why_service(struct lines *l, const struct place *place, struct conte
     struct ulid coordinator;
     uint32_t withdrawn = 0;
 
-    why_count(l, c, t, s);
+    add_summary(l, c, t, s);
     if (rollback.len)
         lines_add(l, "the last applied version was rolled back: " BYTES_FMT " (`kith rollout`)",
                   BYTES_ARG(rollback));
     if (problem.len)
         lines_add(l, "%s" BYTES_FMT,
                   s->job ? "" : "not at its desired count: ", BYTES_ARG(problem));
-    if (place_coordinator(&c->catalog, &s->id, &coordinator))
+    if (coordinator_find(&c->catalog, &s->id, &coordinator))
         lines_add(l, BYTES_FMT " decides its placement",
                   BYTES_ARG(node_display_name(&c->catalog, &coordinator)));
     if (!ulid_is_zero(&s->row.command))
         lines_add(l, "last changed by command %s", ulid_text(&s->row.command).s);
-    why_overcommitted(l, &c->catalog, s, &tally);
-    why_needs(l, c, s);
-    why_allowed(l, c, s);
-    why_image(l, c, t, s);
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    add_overcommit_warning(l, &c->catalog, s, &tally);
+    add_needs(l, c, s);
+    add_allow_warnings(l, c, s);
+    add_image_warnings(l, c, t, s);
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         const struct instance *i = catalog_placed_instance(&c->catalog, p);
 
         /* A job's slot is empty between runs. */
         if (ulid_is_zero(&p->row.node) && (s->job || withdrawn++))
             continue;
-        why_placement(l, c, p);
-        why_rule_violated(l, &c->catalog, s, p, &tally);
+        add_placement(l, c, p);
+        add_rule_violation(l, &c->catalog, s, p, &tally);
         if (i)
             lines_add(l, "  %s is %s: %s", ulid_text(instance_id(i)).s, state_text(&c->catalog, i),
                       reason_text(l, &c->catalog, i));
@@ -499,24 +500,24 @@ static void why_service(struct lines *l, const struct place *place, struct conte
 }
 
 /* Reads the verdict on the command that last set the service's count. */
-static bool count_verdict(const struct state *state, const struct service *s, struct arena *mem,
-                          struct command_event_row *ret)
+static bool read_count_verdict(const struct state *state, const struct service *s,
+                               struct arena *mem, struct command_event_row *ret)
 {
     const struct row *row = state_get(state, TABLE_ID_COUNT, ulid_bytes(&s->id));
     struct count_row count;
     struct wire_error err;
 
     return row && !count_row_decode(&count, row->value, mem, &err) &&
-           draft_verdict(state, &count.command, mem, ret);
+           draft_find_verdict(state, &count.command, mem, ret);
 }
 
 /* Shows the autoscaling policy, the last decision with its inputs, and the last change of the count, manual or
  * automatic. */
-static void why_scaled(struct lines *l, const struct scaling *scaling, const struct context *c,
-                       const struct turn *t, const struct service *s)
+static void add_autoscaling(struct lines *l, const struct scaling *scaling, const struct context *c,
+                            const struct turn *t, const struct service *s)
 {
     const struct scale_spec *spec = demand_scale_spec(&c->catalog, s);
-    const struct scaled_service *known = spec ? scaling_of(scaling, &s->id) : NULL;
+    const struct scaled_service *known = spec ? scaling_find(scaling, &s->id) : NULL;
     struct command_event_row verdict;
     struct buf text = {0};
     struct ulid coordinator;
@@ -528,9 +529,9 @@ static void why_scaled(struct lines *l, const struct scaling *scaling, const str
     if (known) {
         scaling_print(&text, known, spec);
         lines_add(l, "  " BYTES_FMT, BYTES_ARG(buf_bytes(&text)));
-    } else if (place_coordinates(&c->catalog, &s->id)) {
+    } else if (coordinator_is_self(&c->catalog, &s->id)) {
         lines_add(l, "  its load is not known yet");
-    } else if (place_coordinator(&c->catalog, &s->id, &coordinator)) {
+    } else if (coordinator_find(&c->catalog, &s->id, &coordinator)) {
         lines_add(l,
                   "  " BYTES_FMT " makes the scaling decisions: run `kith why` there for details",
                   BYTES_ARG(node_display_name(&c->catalog, &coordinator)));
@@ -540,13 +541,13 @@ static void why_scaled(struct lines *l, const struct scaling *scaling, const str
         scaling_print_size(&text, known, service_spec(&c->catalog, s));
         lines_add(l, "  " BYTES_FMT, BYTES_ARG(buf_bytes(&text)));
     }
-    if (count_verdict(t->state, s, &l->mem, &verdict))
+    if (read_count_verdict(t->state, s, &l->mem, &verdict))
         lines_add(l, "  last: " BYTES_FMT, BYTES_ARG(verdict.why));
     buf_deinit(&text);
 }
 
 /* Shows the actions of auto-remediation. */
-static void why_healed(struct lines *l, const struct turn *t, const struct service *s)
+static void add_remediation(struct lines *l, const struct turn *t, const struct service *s)
 {
     struct bytes lines[REMEDIATION_LINES_MAX];
     uint32_t n = heal_explain(t, &s->id, lines, REMEDIATION_LINES_MAX, &l->mem);
@@ -555,11 +556,11 @@ static void why_healed(struct lines *l, const struct turn *t, const struct servi
         lines_add(l, BYTES_FMT, BYTES_ARG(lines[i]));
 }
 
-static void why_no_bus_access(struct lines *l, const struct catalog *c, const struct service *s)
+static void add_bus_exclusion(struct lines *l, const struct catalog *c, const struct service *s)
 {
     struct buf why = {0};
 
-    if (bus_excludes(c, s, &why))
+    if (bus_is_excluded(c, s, &why))
         lines_add(l, "it has no access to the message bus: %s", buf_cstr(&why));
     buf_deinit(&why);
 }
@@ -573,7 +574,7 @@ void explain_why(struct control *control, struct turn *t, const struct incoming 
     struct wire_error err;
 
     if (get_why_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         arena_deinit(&mem);
         return;
     }
@@ -581,19 +582,20 @@ void explain_why(struct control *control, struct turn *t, const struct incoming 
     const struct instance *i = s ? NULL : find_instance(c, request.what);
 
     if (s) {
-        why_service(&l, &control->place, c, t, s);
-        why_claims(&l, &c->catalog, in->permissions, s);
-        why_scaled(&l, &control->scaling, c, t, s);
-        why_healed(&l, t, s);
-        why_no_bus_access(&l, &c->catalog, s);
+        add_service(&l, &control->place, c, t, s);
+        why_claims_explain(&l, &c->catalog, in->permissions, s);
+        add_autoscaling(&l, &control->scaling, c, t, s);
+        add_remediation(&l, t, s);
+        add_bus_exclusion(&l, &c->catalog, s);
         mesh_report_explain(&l, &control->mesh, c, t->state, service_spec(&c->catalog, s));
         ingress_explain(&l, c, t->state, service_spec(&c->catalog, s));
         https_explain(&l, c, t, s);
     } else if (i) {
-        why_instance(&l, c, i);
+        add_instance(&l, c, i);
     }
     if (!s && !i) {
-        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "%s", find_instance_failure(c, request.what, &mem));
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND, "%s",
+                  find_instance_error_text(c, request.what, &mem));
     } else {
         why_output_respond(control, t, in, &l, s, i);
     }

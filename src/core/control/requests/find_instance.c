@@ -36,7 +36,7 @@ static const struct instance *find_only_instance(const struct context *c, const 
             continue;
         if (slot_compare(&slot, &other) != 0)
             return NULL;
-        if (instance_placed(&c->catalog, i))
+        if (instance_is_placed(&c->catalog, i))
             found = i;
     }
     return found;
@@ -74,7 +74,7 @@ static const struct instance *find_by_slot(const struct context *c, struct bytes
     struct placement *p;
     struct buf text = {0};
 
-    TREE_FOREACH_FROM(p, placement_tree, s ? service_placements(s) : NULL)
+    TREE_FOREACH_FROM(p, placement_tree, s ? service_first_placement(s) : NULL)
     {
         buf_reset(&text);
         slot_print(&text, &p->slot);
@@ -133,7 +133,7 @@ const struct instance *find_instance_for_exec(const struct context *c, struct by
 
     INSTANCES_FOREACH (i, service_instances(found->service)) {
         if (instance_is_in_slot(i, &slot) && has_process(&c->catalog, i) &&
-            !instance_healthy(&c->catalog, found))
+            !instance_is_healthy(&c->catalog, found))
             found = i;
     }
     return found;
@@ -146,14 +146,14 @@ static const struct instance *find_unreachable(const struct context *c, const st
 
     INSTANCES_FOREACH (i, service_instances(s)) {
         if (instance_state_has_process((enum instance_state)i->state) &&
-            instance_placed(&c->catalog, i) && !node_is_alive(&c->catalog, instance_node(i)))
+            instance_is_placed(&c->catalog, i) && !node_is_alive(&c->catalog, instance_node(i)))
             return i;
     }
     return NULL;
 }
 
-static const char *fail_by_service(const struct context *c, const struct service *s,
-                                   struct bytes name, struct arena *mem)
+static const char *format_service_error(const struct context *c, const struct service *s,
+                                        struct bytes name, struct arena *mem)
 {
     const struct instance *first;
     uint32_t count = count_running(c, s, &first);
@@ -177,14 +177,14 @@ static const char *fail_by_service(const struct context *c, const struct service
     return ret;
 }
 
-const char *find_instance_failure(const struct context *c, struct bytes what, struct arena *mem)
+const char *find_instance_error_text(const struct context *c, struct bytes what, struct arena *mem)
 {
     size_t at = find_slash(what);
     struct bytes name = bytes_of(what.data, at);
     const struct service *s = catalog_find(&c->catalog, name);
 
     if (s && at == what.len)
-        return fail_by_service(c, s, name, mem);
+        return format_service_error(c, s, name, mem);
     if (s)
         return arena_printf(mem, BYTES_FMT " has no slot " BYTES_FMT " on any host",
                             BYTES_ARG(name),

@@ -12,6 +12,6 @@ const struct instance *find_instance(const struct context *c, struct bytes what)
 const struct instance *find_instance_for_exec(const struct context *c, struct bytes what);
 
 /* Returns the error message for a failed find_instance(), allocated in `mem`. */
-const char *find_instance_failure(const struct context *c, struct bytes what, struct arena *mem);
+const char *find_instance_error_text(const struct context *c, struct bytes what, struct arena *mem);
 
 #endif

@@ -13,7 +13,7 @@
 
 /* ---- the current graph ---- */
 
-struct layered {
+struct node_layer {
     struct ulid id; /* must be first, for compare_ids() */
     uint32_t layer;
 };
@@ -24,48 +24,48 @@ static int compare_ids(const void *a, const void *b)
 }
 
 /* Returns the layers of all graph_node_count() nodes, sorted by id. */
-static const struct layered *list_layers(const struct graph *g, struct arena *mem)
+static const struct node_layer *list_layers(const struct graph *g, struct arena *mem)
 {
     struct graph_layers layers = graph_layers(g, mem);
-    struct layered *all = arena_array(mem, graph_node_count(g) + 1, sizeof(*all));
+    struct node_layer *all = arena_array(mem, graph_node_count(g) + 1, sizeof(*all));
     size_t n = 0;
 
     for (size_t k = 0; k < layers.count; k++) {
         for (size_t j = 0; j < layers.layers[k].count; j++)
-            all[n++] = (struct layered){layers.layers[k].ids[j], (uint32_t)k};
+            all[n++] = (struct node_layer){layers.layers[k].ids[j], (uint32_t)k};
     }
     qsort(all, n, sizeof(*all), compare_ids);
     return all;
 }
 
-static struct node_info node_of(const struct catalog *c, const struct service *s,
-                                const struct layered *layers)
+static struct node_info describe_node(const struct catalog *c, const struct service *s,
+                                      const struct node_layer *layers)
 {
-    const struct layered *at =
+    const struct node_layer *at =
         bsearch(&s->id, layers, graph_node_count(c->graph), sizeof(*layers), compare_ids);
 
     return (struct node_info){.name = s->row.name,
                               .layer = at ? at->layer : 0,
-                              .healthy = service_healthy(c, s),
-                              .count = service_wanted(c, s)};
+                              .healthy = service_count_healthy(c, s),
+                              .count = service_wanted_count(c, s)};
 }
 
 /* Describes the service's k-th dependency. In edge_info, `held` means that the graph ignores the edge. */
-static struct edge_info edge_of(const struct catalog *c, const struct service *s, uint32_t k,
-                                struct arena *mem)
+static struct edge_info describe_edge(const struct catalog *c, const struct service *s, uint32_t k,
+                                      struct arena *mem)
 {
     struct edge_view e = edges_at(c, s, service_spec(c, s), k);
     struct edge_info info = {.from = s->row.name,
                              .to = e.to ? e.to->row.name : e.name,
                              .wants = e.optional,
-                             .held = e.held,
+                             .held = e.ignored,
                              .missing = !e.to,
                              .on_loss = e.on_loss};
     struct buf why = {0};
 
-    if (e.held) {
-        edges_explain_held(&why, c, s, e.to);
-        info.why = wire_text_make(mem, buf_bytes(&why), EDGE_INFO_WHY_MAX);
+    if (e.ignored) {
+        edges_explain_ignored(&why, c, s, e.to);
+        info.why = wire_text_sanitize(mem, buf_bytes(&why), EDGE_INFO_WHY_MAX);
     }
     buf_deinit(&why);
     return info;
@@ -73,7 +73,7 @@ static struct edge_info edge_of(const struct catalog *c, const struct service *s
 
 static void list_graph(const struct catalog *c, struct service_graph *ret, struct arena *mem)
 {
-    const struct layered *layers = list_layers(c->graph, mem);
+    const struct node_layer *layers = list_layers(c->graph, mem);
     struct node_info *nodes = arena_array(mem, ret->nodes_n, sizeof(*nodes));
     struct edge_info *edges = arena_array(mem, ret->edges_n, sizeof(*edges));
     const struct content *n;
@@ -85,9 +85,9 @@ static void list_graph(const struct catalog *c, struct service_graph *ret, struc
 
         if (!s || !service_has_spec(s) || !bytes_equal(s->row.name, content_key(n)))
             continue;
-        nodes[ret->nodes_n++] = node_of(c, s, layers);
+        nodes[ret->nodes_n++] = describe_node(c, s, layers);
         for (uint32_t k = 0; k < edges_count(service_spec(c, s)); k++)
-            edges[ret->edges_n++] = edge_of(c, s, k, mem);
+            edges[ret->edges_n++] = describe_edge(c, s, k, mem);
     }
 }
 
@@ -242,7 +242,7 @@ static void handle_get_diff(struct context *c, struct turn *t, const struct inco
     struct wire_error err;
 
     if (get_graph_diff_decode(&request, in->payload, &t->out->mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         return;
     }
     edge_history_read(&h, &c->catalog, t->state);
@@ -259,7 +259,7 @@ static void handle_get_impact(struct place *place, struct context *c, struct tur
     struct wire_error err;
 
     if (get_impact_decode(&request, in->payload, &t->out->mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         return;
     }
     const struct service *s = catalog_find(&c->catalog, request.name);
@@ -272,13 +272,14 @@ static void handle_get_impact(struct place *place, struct context *c, struct tur
     }
     struct arena mem = {0};
     struct buf out = {0};
-    struct impact *all = impact_new(&c->catalog, &mem);
+    struct impact *analysis = impact_new(&c->catalog, &mem);
     struct what_if loss;
 
     if (!s)
-        what_if_lost(place, c, t, &m->id, 1, &loss, &mem);
-    struct impact_list response = s ? impact_of_service(all, s, &mem)
-                                    : impact_of_hosts(all, &loss, /* transient= */ false, &mem);
+        what_if_simulate_loss(place, c, t, &m->id, 1, &loss, &mem);
+    struct impact_list response =
+        s ? impact_of_service(analysis, s, &mem)
+          : impact_of_hosts(analysis, &loss, /* transient= */ false, &mem);
 
     impact_list_encode(&out, &response);
     reply_send(t, in, WIRE_IMPACT_LIST, &out);

@@ -27,7 +27,7 @@ static void init_report(struct report *r, enum health_subject kind, struct bytes
 static void add_item(struct report *r, enum health_subject kind, struct bytes name,
                      struct score score)
 {
-    r->items[r->response.items_n++] = score_item(&score, kind, name);
+    r->items[r->response.items_n++] = score_summarize(&score, kind, name);
 }
 
 /* Returns SERVICE/SLOT, which a follow-up request can use. */
@@ -181,7 +181,7 @@ static bool report_or_forward(struct control *c, struct turn *t, const struct in
         report_instance(r, i, local_find(&c->locals, instance_id(i)));
     else if (memchr(what.data, '/', what.len))
         reads_fail(t, w, FAIL_CODE_NOT_FOUND, "%s",
-                   find_instance_failure(&c->context, what, r->inputs.mem));
+                   find_instance_error_text(&c->context, what, r->inputs.mem));
     else
         reads_fail(t, w, FAIL_CODE_NOT_FOUND, "there is no service, host or instance " BYTES_FMT,
                    BYTES_ARG(what));

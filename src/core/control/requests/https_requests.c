@@ -20,30 +20,30 @@ struct call {
     struct context *c;
     struct turn *t;
     const struct incoming *in;
-    struct certificates all;
+    struct certificates certs;
     struct arena mem;
 };
 
 /* ---- queries ---- */
 
-static void list_certificates(struct call *x)
+static void list_certificates(struct call *call)
 {
-    const char *obstacle = certificate_status_obstacle(x->c, x->t->state, &x->all);
-    struct certificate_info *infos = arena_array(&x->mem, x->all.n, sizeof(*infos));
+    const char *obstacle = certificate_find_obstacle(call->c, call->t->state, &call->certs);
+    struct certificate_info *infos = arena_array(&call->mem, call->certs.n, sizeof(*infos));
     struct certificate_list response = {.certificates = infos};
     struct buf out = {0};
 
-    for (uint32_t i = 0; i < x->all.n && i < CERTIFICATE_LIST_CERTIFICATES_MAX_ITEMS; i++)
-        infos[response.certificates_n++] =
-            certificate_status(x->c, x->t, &x->all, &x->all.items[i], obstacle, &x->mem);
+    for (uint32_t i = 0; i < call->certs.n && i < CERTIFICATE_LIST_CERTIFICATES_MAX_ITEMS; i++)
+        infos[response.certificates_n++] = certificate_describe(
+            call->c, call->t, &call->certs, &call->certs.items[i], obstacle, &call->mem);
     certificate_list_encode(&out, &response);
-    reply_send(x->t, x->in, WIRE_CERTIFICATE_LIST, &out);
+    reply_send(call->t, call->in, WIRE_CERTIFICATE_LIST, &out);
     buf_deinit(&out);
 }
 
-static void show_settings(struct call *x)
+static void show_settings(struct call *call)
 {
-    const struct https_settings *s = &x->all.settings;
+    const struct https_settings *s = &call->certs.settings;
     struct buf out = {0};
 
     https_info_encode(&out, &(struct https_info){.enabled = s->account != 0,
@@ -52,7 +52,7 @@ static void show_settings(struct call *x)
                                                  .provider = s->dns.provider,
                                                  .zones = s->dns.zones,
                                                  .zones_n = s->dns.zones_n});
-    reply_send(x->t, x->in, WIRE_HTTPS_INFO, &out);
+    reply_send(call->t, call->in, WIRE_HTTPS_INFO, &out);
     buf_deinit(&out);
 }
 
@@ -64,7 +64,7 @@ void https_explain(struct lines *l, const struct context *c, const struct turn *
     if (!spec || !spec->mesh.host.len)
         return;
     struct certificates all = certificates_list(&c->catalog, t->state, &l->mem);
-    const char *obstacle = certificate_status_obstacle(c, t->state, &all);
+    const char *obstacle = certificate_find_obstacle(c, t->state, &all);
 
     for (uint32_t i = 0; i < ingress_names_count(&spec->mesh); i++) {
         struct ulid id = certificate_id(ingress_route_of(spec, i, &l->mem).name);
@@ -72,7 +72,7 @@ void https_explain(struct lines *l, const struct context *c, const struct turn *
 
         if (!cert || ingress_claims_winner(&c->catalog, s, i))
             continue;
-        struct certificate_info info = certificate_status(c, t, &all, cert, obstacle, &l->mem);
+        struct certificate_info info = certificate_describe(c, t, &all, cert, obstacle, &l->mem);
 
         if (info.message.len || !info.expires_ms)
             lines_add(l, "HTTPS for " BYTES_FMT " is " BYTES_FMT "%s" BYTES_FMT,
@@ -83,30 +83,31 @@ void https_explain(struct lines *l, const struct context *c, const struct turn *
 
 /* ---- changes ---- */
 
-static void reject_request(struct call *x, const char *why)
+static void reject_request(struct call *call, const char *why)
 {
-    turn_fail(x->t, x->in, FAIL_CODE_REJECTED, "%s", why);
+    turn_fail(call->t, call->in, FAIL_CODE_REJECTED, "%s", why);
 }
 
-static void reply_after_write(struct call *x, int write_result, const char *text)
+static void reply_after_write(struct call *call, int write_result, const char *text)
 {
     struct buf out = {0};
 
     done_encode(&out, &(struct done){.text = bytes_str(text)});
     if (write_result != 0)
-        turn_fail(x->t, x->in, FAIL_CODE_NOT_READY,
+        turn_fail(call->t, call->in, FAIL_CODE_NOT_READY,
                   "this host cannot store the change now; try again");
     else
-        turn_reply(x->t, x->in, WIRE_DONE, buf_bytes(&out), state_unstored(x->t->state));
+        turn_reply(call->t, call->in, WIRE_DONE, buf_bytes(&out),
+                   state_unstored_token(call->t->state));
     buf_deinit(&out);
 }
 
-static int store_settings(struct call *x)
+static int store_settings(struct call *call)
 {
     struct buf value = {0};
 
-    https_settings_encode(&value, &x->all.settings);
-    int r = context_put(x->c, x->t, TABLE_ID_CLUSTER, bytes_str(HTTPS_KEY), buf_bytes(&value),
+    https_settings_encode(&value, &call->certs.settings);
+    int r = context_put(call->c, call->t, TABLE_ID_CLUSTER, bytes_str(HTTPS_KEY), buf_bytes(&value),
                         /* major= */ 0);
 
     buf_deinit(&value);
@@ -161,64 +162,65 @@ static bool is_ca_bundle(struct bytes text)
     return valid;
 }
 
-static void handle_enable(struct call *x, const struct enable_https *r)
+static void handle_enable(struct call *call, const struct enable_https *r)
 {
-    struct https_settings *s = &x->all.settings;
+    struct https_settings *s = &call->certs.settings;
 
     s->email = r->email;
     s->directory = r->directory.len ? r->directory : bytes_str(HTTPS_DIRECTORY);
     s->ca_certificates = r->ca_certificates;
     if (!s->account)
-        s->account = rng_u64(x->t->rng) | 1;
+        s->account = rng_u64(call->t->rng) | 1;
     if (!r->accept_terms)
         reject_request(
-            x,
+            call,
             r->directory.len
                 ? "the CA issues only under its terms of service: read them, and add --accept-terms"
                 : "Let's Encrypt issues only under its terms: read https://letsencrypt.org/repository/, and add --accept-terms");
     else if (!is_email(r->email))
-        reject_request(x, "the CA needs an e-mail address, such as ops@shop.example");
+        reject_request(call, "the CA needs an e-mail address, such as ops@shop.example");
     else if (!is_acme_directory_url(s->directory))
         reject_request(
-            x, "--ca is the URL of an ACME directory, such as https://ca.example/acme/directory");
+            call,
+            "--ca is the URL of an ACME directory, such as https://ca.example/acme/directory");
     else if (r->ca_certificates.len && !is_ca_bundle(r->ca_certificates))
-        reject_request(x, "--ca-cert has no certificate in PEM: give the CA's root certificate");
+        reject_request(call, "--ca-cert has no certificate in PEM: give the CA's root certificate");
     else
         reply_after_write(
-            x, store_settings(x),
+            call, store_settings(call),
             "automatic HTTPS is on; `kith certs` shows the certificates as they are issued");
 }
 
-static void handle_disable(struct call *x)
+static void handle_disable(struct call *call)
 {
-    const struct site_certificate *account = &x->all.account;
+    const struct site_certificate *account = &call->certs.account;
     int r = 0;
 
-    if (x->all.settings.account) {
-        x->all.settings.account = 0;
-        r = store_settings(x);
+    if (call->certs.settings.account) {
+        call->certs.settings.account = 0;
+        r = store_settings(call);
     }
     if (r == 0 && !ulid_is_zero(&account->row.stored))
-        r = certificate_store_clear(x->t, &account->id, account->row);
+        r = certificate_store_clear(call->t, &account->id, account->row);
     reply_after_write(
-        x, r,
+        call, r,
         "automatic HTTPS is off; certificates that were ordered are served until they expire");
 }
 
-static const char *check_variables(struct call *x, const struct pair *pairs, uint32_t n,
+static const char *check_variables(struct call *call, const struct pair *pairs, uint32_t n,
                                    bool secrets)
 {
     for (uint32_t i = 0; i < n; i++) {
         if (!label_is_variable(pairs[i].key))
             return arena_printf(
-                &x->mem,
+                &call->mem,
                 "\"" BYTES_FMT
                 "\" is not the name of a variable: `lego dnshelp -c PROVIDER` lists them",
                 BYTES_ARG(pairs[i].key));
-        if (secrets &&
-            (!label_ok(pairs[i].value) || !state_get(x->t->state, TABLE_ID_SECRET, pairs[i].value)))
+        if (secrets && (!label_is_valid(pairs[i].value) ||
+                        !state_get(call->t->state, TABLE_ID_SECRET, pairs[i].value)))
             return arena_printf(
-                &x->mem,
+                &call->mem,
                 "the secret for " BYTES_FMT
                 " does not exist: create it with `kith secret set NAME`, and give its name",
                 BYTES_ARG(pairs[i].key));
@@ -226,7 +228,7 @@ static const char *check_variables(struct call *x, const struct pair *pairs, uin
     return NULL;
 }
 
-static const char *check_dns(struct call *x, const struct https_dns *dns)
+static const char *check_dns(struct call *call, const struct https_dns *dns)
 {
     if (!dns->provider.len)
         return wire_is_zero(&https_dns_struct, dns) ? NULL
@@ -243,114 +245,117 @@ static const char *check_dns(struct call *x, const struct https_dns *dns)
             span_alnum(dns->resolvers[i], ".-:[]") != dns->resolvers[i].len)
             return "--resolver is an address and a port, such as 192.0.2.53:53";
     }
-    const char *why = check_variables(x, dns->variables, dns->variables_n, /* secrets= */ false);
+    const char *why = check_variables(call, dns->variables, dns->variables_n, /* secrets= */ false);
 
-    return why ? why : check_variables(x, dns->secrets, dns->secrets_n, /* secrets= */ true);
+    return why ? why : check_variables(call, dns->secrets, dns->secrets_n, /* secrets= */ true);
 }
 
-static void put_dns(struct call *x, const struct https_dns *dns)
+static void put_dns(struct call *call, const struct https_dns *dns)
 {
-    struct bytes *zones = arena_array(&x->mem, dns->zones_n, sizeof(*zones));
-    const char *why = check_dns(x, dns);
+    struct bytes *zones = arena_array(&call->mem, dns->zones_n, sizeof(*zones));
+    const char *why = check_dns(call, dns);
 
     for (uint32_t i = 0; i < dns->zones_n; i++)
-        zones[i] = ingress_name_normal(dns->zones[i], &x->mem);
-    x->all.settings.dns = *dns;
-    x->all.settings.dns.zones = zones;
+        zones[i] = ingress_name_normalize(dns->zones[i], &call->mem);
+    call->certs.settings.dns = *dns;
+    call->certs.settings.dns.zones = zones;
     if (why)
-        reject_request(x, why);
+        reject_request(call, why);
     else
         reply_after_write(
-            x, store_settings(x),
+            call, store_settings(call),
             "the DNS settings are stored; `kith certs retry` applies them to names that are failing");
 }
 
-static void retry_one(struct call *x, struct bytes name, bool force)
+static void retry_one(struct call *call, struct bytes name, bool force)
 {
-    struct ulid id = certificate_id(ingress_name_normal(name, &x->mem));
-    struct site_certificate *cert = certificates_find(&x->all, &id);
+    struct ulid id = certificate_id(ingress_name_normalize(name, &call->mem));
+    struct site_certificate *cert = certificates_find(&call->certs, &id);
 
     if (!cert || !cert->service) {
-        turn_fail(x->t, x->in, FAIL_CODE_NOT_FOUND,
+        turn_fail(call->t, call->in, FAIL_CODE_NOT_FOUND,
                   "no service has the ingress name " BYTES_FMT ": `kith certs` lists the names",
                   BYTES_ARG(name));
         return;
     }
-    const char *why = order_policy_retry(cert, force, x->t->wall_us / KITH_MS, &x->mem);
+    const char *why = order_policy_retry(cert, force, call->t->wall_us / KITH_MS, &call->mem);
 
     if (why)
-        reject_request(x, arena_printf(&x->mem, BYTES_FMT ": %s", BYTES_ARG(cert->name), why));
+        reject_request(call,
+                       arena_printf(&call->mem, BYTES_FMT ": %s", BYTES_ARG(cert->name), why));
     else
-        reply_after_write(x, certificate_store_put(x->t, &id, cert->row),
+        reply_after_write(call, certificate_store_put(call->t, &id, cert->row),
                           "it is being retried; `kith certs` shows the result");
 }
 
-static void retry_failing(struct call *x)
+static void retry_failing(struct call *call)
 {
-    int64_t now_ms = x->t->wall_us / KITH_MS;
+    int64_t now_ms = call->t->wall_us / KITH_MS;
     unsigned tried = 0, waiting = 0;
     int r = 0;
 
-    for (struct site_certificate *cert = x->all.items; r == 0 && cert < x->all.items + x->all.n;
-         cert++) {
+    for (struct site_certificate *cert = call->certs.items;
+         r == 0 && cert < call->certs.items + call->certs.n; cert++) {
         if (!certificate_status_is_failing(cert, now_ms) &&
-            !(certificate_is_ordered(cert) && cert->row.problem.len))
+            !(certificate_uses_acme(cert) && cert->row.problem.len))
             continue;
-        if (order_policy_retry(cert, /* force= */ false, now_ms, &x->mem)) {
+        if (order_policy_retry(cert, /* force= */ false, now_ms, &call->mem)) {
             waiting++;
             continue;
         }
-        r = certificate_store_put(x->t, &cert->id, cert->row);
+        r = certificate_store_put(call->t, &cert->id, cert->row);
         tried++;
     }
     const char *rest =
-        waiting ? arena_printf(&x->mem, "; %u must wait, and `kith certs retry NAME` shows why",
+        waiting ? arena_printf(&call->mem, "; %u must wait, and `kith certs retry NAME` shows why",
                                waiting)
                 : "";
 
     reply_after_write(
-        x, r, arena_printf(&x->mem, "failing names that are being retried: %u%s", tried, rest));
+        call, r,
+        arena_printf(&call->mem, "failing names that are being retried: %u%s", tried, rest));
 }
 
-static void handle_retry(struct call *x, const struct retry_certificates *r)
+static void handle_retry(struct call *call, const struct retry_certificates *r)
 {
     if (r->name.len)
-        retry_one(x, r->name, r->force);
+        retry_one(call, r->name, r->force);
     else if (r->force)
-        reject_request(x, "--force needs a name, because it counts against the CA's limits");
+        reject_request(call, "--force needs a name, because it counts against the CA's limits");
     else
-        retry_failing(x);
+        retry_failing(call);
 }
 
-static void dispatch_request(struct call *x, uint32_t kind, const void *request)
+static void dispatch_request(struct call *call, uint32_t kind, const void *request)
 {
     if (kind == WIRE_GET_CERTIFICATES)
-        list_certificates(x);
+        list_certificates(call);
     else if (kind == WIRE_GET_HTTPS)
-        show_settings(x);
-    else if (members_feature(x->c->catalog.members) < FEATURE_HTTPS)
-        reject_request(x, "some hosts run a version without automatic HTTPS: upgrade them first");
+        show_settings(call);
+    else if (members_feature_level(call->c->catalog.members) < FEATURE_HTTPS)
+        reject_request(call,
+                       "some hosts run a version without automatic HTTPS: upgrade them first");
     else if (kind == WIRE_ENABLE_HTTPS)
-        handle_enable(x, request);
+        handle_enable(call, request);
     else if (kind == WIRE_DISABLE_HTTPS)
-        handle_disable(x);
+        handle_disable(call);
     else if (kind == WIRE_PUT_HTTPS_DNS)
-        put_dns(x, &((const struct put_https_dns *)request)->dns);
+        put_dns(call, &((const struct put_https_dns *)request)->dns);
     else
-        handle_retry(x, request);
+        handle_retry(call, request);
 }
 
 void https_answer(struct context *c, struct turn *t, const struct incoming *in)
 {
-    struct call x = {.c = c, .t = t, .in = in};
+    struct call call = {.c = c, .t = t, .in = in};
     const struct wire_struct *type = frame_kind(in->envelope->kind)->type;
-    void *request = arena_alloc(&x.mem, type->size);
+    void *request = arena_alloc(&call.mem, type->size);
     struct wire_error err;
 
-    x.all = certificates_list(&c->catalog, t->state, &x.mem);
-    if (wire_decode(request, type, in->payload, &x.mem, &err))
-        reply_bad(t, in, &err);
+    call.certs = certificates_list(&c->catalog, t->state, &call.mem);
+    if (wire_decode(request, type, in->payload, &call.mem, &err))
+        reply_malformed(t, in, &err);
     else
-        dispatch_request(&x, in->envelope->kind, request);
-    arena_deinit(&x.mem);
+        dispatch_request(&call, in->envelope->kind, request);
+    arena_deinit(&call.mem);
 }

@@ -10,7 +10,7 @@ static struct ingress_info describe_ingress(const struct context *c, const struc
                                             struct arena *mem)
 {
     const struct members *members = c->catalog.members;
-    struct ingress_settings s = ingress_effective(state, mem);
+    struct ingress_settings s = ingress_effective_settings(state, mem);
     struct bytes *selected = arena_array(mem, members_count(members), sizeof(*selected));
     struct bytes *problems = arena_array(mem, INGRESS_INFO_PROBLEMS_MAX_ITEMS, sizeof(*problems));
     struct ingress_info info = {.hosts = s.hosts,
@@ -25,7 +25,7 @@ static struct ingress_info describe_ingress(const struct context *c, const struc
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         if (m->state != MEMBER_STATE_ALIVE || !m->row)
             continue;
-        struct bytes problem = ingress_problem(state, m, mem);
+        struct bytes problem = ingress_read_problem(state, m, mem);
 
         if (ingress_selects(&s, m) && info.selected_n < INGRESS_INFO_SELECTED_MAX_ITEMS)
             selected[info.selected_n++] = m->row->name;
@@ -100,7 +100,7 @@ static const char *merge_settings(struct ingress_settings *s, const struct put_i
     bool clears = r->trusted_proxies_n == 1 && bytes_equal_str(r->trusted_proxies[0], INGRESS_NONE);
     const char *why = NULL;
 
-    if (members_feature(c->catalog.members) < FEATURE_INGRESS)
+    if (members_feature_level(c->catalog.members) < FEATURE_INGRESS)
         return "some hosts run a version without ingress settings: upgrade them first";
     if ((r->http_port ? r->http_port : effective->http_port) ==
         (r->https_port ? r->https_port : effective->https_port))
@@ -132,13 +132,14 @@ static void reply_settings_stored(struct context *c, struct turn *t, const struc
 {
     struct confirm_rows rows = {0};
     struct buf out = {0};
-    const char *text = arena_printf(
-        mem, "the ingress settings are stored; they select %u of %zu live hosts",
-        (unsigned)describe_ingress(c, t->state, mem).selected_n, members_alive(c->catalog.members));
+    const char *text =
+        arena_printf(mem, "the ingress settings are stored; they select %u of %zu live hosts",
+                     (unsigned)describe_ingress(c, t->state, mem).selected_n,
+                     members_alive_count(c->catalog.members));
 
     done_encode(&out, &(struct done){.text = bytes_str(text)});
     if (ack->kind != ACK_KIND_HERE)
-        confirm_unpushed(&rows, t);
+        confirm_add_local_writes(&rows, t);
     confirm_respond(c, t, in, ack, &rows, WIRE_DONE, buf_bytes(&out));
     confirm_rows_deinit(&rows);
     buf_deinit(&out);
@@ -147,8 +148,8 @@ static void reply_settings_stored(struct context *c, struct turn *t, const struc
 static void put_settings(struct context *c, struct turn *t, const struct incoming *in,
                          const struct put_ingress *request, struct arena *mem)
 {
-    struct ingress_settings s = ingress_stored(t->state, mem),
-                            effective = ingress_effective(t->state, mem);
+    struct ingress_settings s = ingress_stored_settings(t->state, mem),
+                            effective = ingress_effective_settings(t->state, mem);
     const char *why = merge_settings(&s, request, c, &effective, mem);
     struct buf value = {0};
 
@@ -170,7 +171,7 @@ void ingress_answer_put(struct context *c, struct turn *t, const struct incoming
     struct wire_error err;
 
     if (put_ingress_decode(&request, in->payload, &mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else
         put_settings(c, t, in, &request, &mem);
     arena_deinit(&mem);

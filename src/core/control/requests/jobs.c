@@ -79,7 +79,7 @@ static uint32_t list_runs(struct context *c, struct turn *t, const struct servic
     return n;
 }
 
-struct job_metrics jobs_metrics(struct context *c, struct turn *t, const struct service *s)
+struct job_metrics jobs_collect_metrics(struct context *c, struct turn *t, const struct service *s)
 {
     struct arena mem = {0};
     struct job_info *runs;
@@ -87,13 +87,13 @@ struct job_metrics jobs_metrics(struct context *c, struct turn *t, const struct 
     struct job_metrics ret = {.service = s->row.name, .next_ms = runs[0].next_ms};
 
     for (const struct job_info *run = runs; run < runs + n && !ulid_is_zero(&run->id); run++) {
-        bool over = run->lost || run->ended_ms;
+        bool ended = run->lost || run->ended_ms;
         bool succeeded = !run->lost && run->ended_ms && run->exit_status == 0;
 
-        ret.active += !over;
+        ret.active += !ended;
         if (succeeded && !ret.succeeded_ms)
             ret.succeeded_ms = run->ended_ms;
-        if (!over || ret.finished)
+        if (!ended || ret.finished)
             continue;
         ret.finished = true;
         ret.failed = !succeeded;
@@ -106,7 +106,7 @@ struct job_metrics jobs_metrics(struct context *c, struct turn *t, const struct 
 
 /* ---- kith why ---- */
 
-static const char *clock_text(int64_t ms, struct arena *mem)
+static const char *format_time(int64_t ms, struct arena *mem)
 {
     struct buf out = {0};
 
@@ -119,7 +119,7 @@ static const char *clock_text(int64_t ms, struct arena *mem)
 
 static void explain_run(struct lines *l, const struct job_info *run, struct arena *mem)
 {
-    const char *at = clock_text(run->run_ms, mem);
+    const char *at = format_time(run->run_ms, mem);
 
     if (run->lost)
         lines_add(l, "its last run, of %s, was lost with its host, " BYTES_FMT, at,
@@ -134,8 +134,8 @@ static void explain_run(struct lines *l, const struct job_info *run, struct aren
 }
 
 /* Explains why no run is scheduled. For a cron job, the cause is an unknown time zone. */
-static void explain_no_time(struct lines *l, struct context *c, struct turn *t,
-                            const struct job_info *job)
+static void explain_unscheduled(struct lines *l, struct context *c, struct turn *t,
+                                const struct job_info *job)
 {
     struct bytes zone = job->job.zone;
     const struct tz *tz;
@@ -169,7 +169,7 @@ void jobs_explain(struct lines *l, struct context *c, struct turn *t, const stru
         lines_add(l, "it has not run yet");
     else
         explain_run(l, &runs[0], &mem);
-    if (runs_wait_for_data(&c->catalog, s, &holder))
+    if (runs_is_waiting_for_data(&c->catalog, s, &holder))
         lines_add(l,
                   "no run can start: its data is on " BYTES_FMT
                   ", which is down; `kith move " BYTES_FMT " --empty` continues without the data",
@@ -177,9 +177,9 @@ void jobs_explain(struct lines *l, struct context *c, struct turn *t, const stru
     else if (s->row.desired != DESIRED_RUNNING)
         lines_add(l, "no run starts while it is stopped");
     else if (runs[0].next_ms)
-        lines_add(l, "its next run is at %s", clock_text(runs[0].next_ms, &mem));
+        lines_add(l, "its next run is at %s", format_time(runs[0].next_ms, &mem));
     else
-        explain_no_time(l, c, t, &runs[0]);
+        explain_unscheduled(l, c, t, &runs[0]);
     arena_deinit(&mem);
 }
 
@@ -197,7 +197,7 @@ static struct job_list list_all(struct context *c, struct turn *t, struct arena 
     items = arena_array(mem, count, sizeof(*items));
     NAMES_FOREACH(n, &c->catalog)
     {
-        const struct service *s = catalog_named(&c->catalog, content_key(n));
+        const struct service *s = catalog_find_current(&c->catalog, content_key(n));
 
         if (s && s->job && ret.jobs_n < JOB_LIST_JOBS_MAX_ITEMS && list_runs(c, t, s, mem, &runs))
             items[ret.jobs_n++] = runs[0];
@@ -233,7 +233,7 @@ void jobs_answer(struct context *c, struct turn *t, const struct incoming *in)
     struct job_list response = {0};
 
     if (get_jobs_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     } else if (!request.service.len) {
         response = list_all(c, t, &mem);
         job_list_encode(&out, &response);
@@ -258,7 +258,7 @@ static void start_manual_run(struct place *place, struct context *c, struct turn
     struct job_begun response = {.service = s->row.name};
     struct buf out = {0};
 
-    if (!service_active(&c->catalog, s)) {
+    if (!service_is_active(&c->catalog, s)) {
         turn_fail(t, in, FAIL_CODE_REJECTED, BYTES_FMT " is stopped: `kith start` it first",
                   BYTES_ARG(s->row.name));
         return;
@@ -270,7 +270,7 @@ static void start_manual_run(struct place *place, struct context *c, struct turn
         return;
     }
     job_begun_encode(&out, &response);
-    turn_reply(t, in, WIRE_JOB_BEGUN, buf_bytes(&out), state_unstored(t->state));
+    turn_reply(t, in, WIRE_JOB_BEGUN, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
 }
 
@@ -281,7 +281,7 @@ void jobs_run(struct place *place, struct context *c, struct turn *t, const stru
     struct wire_error err;
 
     if (run_job_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     } else {
         struct service *s = find_job(c, t, in, request.service);
 

@@ -18,6 +18,6 @@ void jobs_explain(struct lines *l, struct context *c, struct turn *t, const stru
 void jobs_run(struct place *place, struct context *c, struct turn *t, const struct incoming *in);
 
 /* Leaves the result's `stack` empty. */
-struct job_metrics jobs_metrics(struct context *c, struct turn *t, const struct service *s);
+struct job_metrics jobs_collect_metrics(struct context *c, struct turn *t, const struct service *s);
 
 #endif

@@ -20,7 +20,7 @@ void lines_add(struct lines *l, const char *format, ...)
     va_start(args, format);
     buf_vprintf(&text, format, args);
     va_end(args);
-    l->items[l->count++] = wire_text_make(&l->mem, buf_bytes(&text), WHY_LINES_MAX);
+    l->items[l->count++] = wire_text_sanitize(&l->mem, buf_bytes(&text), WHY_LINES_MAX);
     buf_deinit(&text);
 }
 
@@ -34,8 +34,8 @@ void lines_send(const struct lines *l, struct turn *t, const struct incoming *in
     buf_deinit(&out);
 }
 
-const struct member *lines_member(const struct context *c, struct turn *t,
-                                  const struct incoming *in, struct bytes name)
+const struct member *lines_find_member(const struct context *c, struct turn *t,
+                                       const struct incoming *in, struct bytes name)
 {
     const struct member *m = members_find(c->catalog.members, name);
 
@@ -46,7 +46,7 @@ const struct member *lines_member(const struct context *c, struct turn *t,
     return m;
 }
 
-const char *lines_slot(struct lines *l, const struct slot *slot)
+const char *lines_format_slot(struct lines *l, const struct slot *slot)
 {
     struct buf text = {0};
 

@@ -16,9 +16,9 @@ void lines_add(struct lines *l, const char *format, ...) __attribute__((format(p
 void lines_send(const struct lines *l, struct turn *t, const struct incoming *in);
 
 /* Formats a slot, in l->mem. */
-const char *lines_slot(struct lines *l, const struct slot *slot);
+const char *lines_format_slot(struct lines *l, const struct slot *slot);
 /* Finds the member that a request names. If there is none, fails the request and returns NULL. */
-const struct member *lines_member(const struct context *c, struct turn *t,
-                                  const struct incoming *in, struct bytes name);
+const struct member *lines_find_member(const struct context *c, struct turn *t,
+                                       const struct incoming *in, struct bytes name);
 
 #endif

@@ -12,7 +12,7 @@
 
 struct surveyed_host {
     struct ulid node;
-    uint64_t number; /* correlation id of the query; 0 until sent */
+    uint64_t query_id; /* correlation id of the query; 0 until sent */
     bool done;
 };
 
@@ -45,8 +45,8 @@ void log_lists_deinit(struct log_lists *l)
         l->first = s->next;
 }
 
-struct bytes log_list_service(const struct context *c, struct bytes of, struct bytes *ret_slot,
-                              struct ulid *ret_instance)
+struct bytes log_list_parse_target(const struct context *c, struct bytes of, struct bytes *ret_slot,
+                                   struct ulid *ret_instance)
 {
     const uint8_t *slash = of.len ? memchr(of.data, '/', of.len) : NULL;
     struct bytes name = bytes_of(of.data, slash ? (size_t)(slash - of.data) : of.len);
@@ -83,7 +83,7 @@ static struct surveyed_host *finish_host(struct log_survey *s, struct context *c
                                          const struct ulid *node)
 {
     for (struct surveyed_host *h = s->hosts; h < s->hosts + s->queried; h++) {
-        if (h->done || h->number != number || !ulid_equal(&h->node, node))
+        if (h->done || h->query_id != number || !ulid_equal(&h->node, node))
             continue;
         h->done = true;
         s->done++;
@@ -111,7 +111,7 @@ static void add_own_log(struct log_survey *s, const struct context *c, struct lo
     buf_deinit(&slot);
 }
 
-bool log_list_read(struct log_lists *l, struct context *c, const struct event_log_read *e)
+bool log_list_on_read(struct log_lists *l, struct context *c, const struct event_log_read *e)
 {
     struct log_survey *s = l->first;
 
@@ -134,7 +134,7 @@ static const char *refusal_reason(const struct forwarded *response, struct arena
                : OLDER_RELEASE;
 }
 
-bool log_list_forwarded(struct log_lists *l, struct context *c, const struct incoming *in)
+bool log_list_on_response(struct log_lists *l, struct context *c, const struct incoming *in)
 {
     struct log_survey *s = in->who.kind == PRINCIPAL_KIND_NODE ? l->first : NULL;
     struct forwarded response = {0};
@@ -201,12 +201,12 @@ static void query_host(struct log_survey *s, struct surveyed_host *h, const stru
                        struct turn *t)
 {
     const struct member *m = members_get(c->catalog.members, &h->node);
-    const struct service *service = catalog_named(&c->catalog, s->service);
+    const struct service *service = catalog_find_current(&c->catalog, s->service);
     struct buf out = {0};
 
     if (ulid_equal(&h->node, &c->self)) {
         struct effect_read_log list = {
-            .request = h->number, .list = true, .instance = s->instance, .service = s->service};
+            .request = h->query_id, .list = true, .instance = s->instance, .service = s->service};
 
         if (service)
             list.service_id = service->id;
@@ -216,7 +216,7 @@ static void query_host(struct log_survey *s, struct surveyed_host *h, const stru
                                                .payload = s->payload,
                                                .principal_kind = s->principal});
         post_send(t->post, t->out, member_uri(m, ADDR_ROLE_BULK), WIRE_FORWARD, buf_bytes(&out),
-                  h->number);
+                  h->query_id);
     }
     buf_deinit(&out);
 }
@@ -224,7 +224,7 @@ static void query_host(struct log_survey *s, struct surveyed_host *h, const stru
 static void choose_hosts(struct log_survey *s, const struct context *c)
 {
     const struct members *all = c->catalog.members;
-    size_t capacity = members_alive(all) + 1;
+    size_t capacity = members_alive_count(all) + 1;
 
     s->hosts = arena_array(&s->mem, capacity, sizeof(*s->hosts));
     s->hosts[s->hosts_n++].node = c->self;
@@ -252,15 +252,16 @@ void log_list_on_request(struct log_lists *l, struct reads *r, struct context *c
     struct wire_error err;
 
     s->client = reads_begin(r, in, forwarded);
-    s->client.until_us = t->now_us + LOG_LIST_TIMEOUT;
+    s->client.deadline_us = t->now_us + LOG_LIST_TIMEOUT;
     s->principal = in->who.kind;
     s->payload = arena_bytes(&s->mem, in->payload);
     if (list_logs_decode(&request, s->payload, &s->mem, &err)) {
         reads_fail(t, &s->client, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
-    } else if (l->count == LOG_LIST_WAITS) {
+    } else if (l->count == LOG_LIST_SEARCHES_MAX) {
         reads_fail(t, &s->client, FAIL_CODE_BUSY, "too many log searches are in flight: try again");
     } else {
-        s->service = arena_bytes(&s->mem, log_list_service(c, request.of, &s->slot, &s->instance));
+        s->service =
+            arena_bytes(&s->mem, log_list_parse_target(c, request.of, &s->slot, &s->instance));
         choose_hosts(s, c);
         s->next = l->first;
         l->first = s;
@@ -271,13 +272,13 @@ void log_list_on_request(struct log_lists *l, struct reads *r, struct context *c
     survey_free(s);
 }
 
-kith_time log_list_settle(struct log_lists *l, struct reads *r, const struct context *c,
-                          struct turn *t)
+kith_time log_list_reconcile(struct log_lists *l, struct reads *r, const struct context *c,
+                             struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
 
     for (struct log_survey **link = &l->first, *s; (s = *link) != NULL;) {
-        if (s->done == s->hosts_n || t->now_us >= s->client.until_us) {
+        if (s->done == s->hosts_n || t->now_us >= s->client.deadline_us) {
             respond_with_list(s, c, t);
             *link = s->next;
             l->count--;
@@ -286,10 +287,10 @@ kith_time log_list_settle(struct log_lists *l, struct reads *r, const struct con
         }
         for (; s->queried < s->hosts_n && s->queried - s->done < LOG_LIST_WINDOW; s->queried++) {
             /* Shares the id space of `reads`, which also receive `forwarded` responses. */
-            s->hosts[s->queried].number = ++r->last;
+            s->hosts[s->queried].query_id = ++r->last_id;
             query_host(s, &s->hosts[s->queried], c, t);
         }
-        at_us = kith_time_min(at_us, s->client.until_us);
+        at_us = kith_time_min(at_us, s->client.deadline_us);
         link = &s->next;
     }
     return at_us;

@@ -7,9 +7,9 @@
  */
 #include "core/control/requests/reads.h"
 
-#define LOG_LIST_WINDOW  32
-#define LOG_LIST_WAITS   32
-#define LOG_LIST_TIMEOUT (3 * KITH_SEC)
+#define LOG_LIST_WINDOW       32
+#define LOG_LIST_SEARCHES_MAX 32
+#define LOG_LIST_TIMEOUT      (3 * KITH_SEC)
 
 struct log_lists { /* valid when zeroed */
     struct log_survey *first;
@@ -20,19 +20,19 @@ void log_lists_deinit(struct log_lists *l);
 
 /* Parses list_logs.of. For SERVICE or SERVICE/SLOT, returns the service's name and zeroes *ret_instance. For an
  * instance id, stores it in *ret_instance and returns an empty name. */
-struct bytes log_list_service(const struct context *c, struct bytes of, struct bytes *ret_slot,
-                              struct ulid *ret_instance);
+struct bytes log_list_parse_target(const struct context *c, struct bytes of, struct bytes *ret_slot,
+                                   struct ulid *ret_instance);
 
 /* Handles an authorized list_logs. A forwarded request covers only this host. */
 void log_list_on_request(struct log_lists *l, struct reads *r, struct context *c, struct turn *t,
                          const struct incoming *in, bool forwarded);
 
 /* Both return false if the event or message belongs to no pending search. */
-bool log_list_read(struct log_lists *l, struct context *c, const struct event_log_read *e);
-bool log_list_forwarded(struct log_lists *l, struct context *c, const struct incoming *in);
+bool log_list_on_read(struct log_lists *l, struct context *c, const struct event_log_read *e);
+bool log_list_on_response(struct log_lists *l, struct context *c, const struct incoming *in);
 
 /* Queries further hosts, and responds to finished or expired searches. Returns the next deadline. */
-kith_time log_list_settle(struct log_lists *l, struct reads *r, const struct context *c,
-                          struct turn *t);
+kith_time log_list_reconcile(struct log_lists *l, struct reads *r, const struct context *c,
+                             struct turn *t);
 
 #endif

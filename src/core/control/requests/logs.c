@@ -21,12 +21,12 @@ struct bytes logs_owner(const struct context *c, const struct ulid *instance,
     return s && s->known ? s->row.name : stored_name;
 }
 
-static void read_here(struct reads *r, struct context *c, struct turn *t, struct read_wait *w,
-                      const struct get_logs *request)
+static void read_locally(struct reads *r, struct context *c, struct turn *t, struct read_wait *w,
+                         const struct get_logs *request)
 {
-    uint32_t tail = request->tail_bytes ? request->tail_bytes : LOGS_TAIL;
+    uint32_t tail = request->tail_bytes ? request->tail_bytes : LOGS_DEFAULT_TAIL;
     struct effect_read_log read = {
-        .request = w->number,
+        .request = w->id,
         .instance = w->instance,
         .offset = request->offset,
         .since_ms = request->since_ms,
@@ -69,7 +69,7 @@ void logs_get(struct reads *r, struct context *c, struct turn *t, const struct i
     else if (ulid_is_zero(&request.node)
                  ? reads_route_instance(r, c, t, in, &w, request.instance, WIRE_GET_LOGS)
                  : route_to_named_host(r, c, t, in, &w, &request))
-        read_here(r, c, t, &w, &request);
+        read_locally(r, c, t, &w, &request);
     arena_deinit(&mem);
 }
 
@@ -81,7 +81,8 @@ static bool is_starting(const struct context *c, const struct ulid *id)
     return i && (i->state == INSTANCE_STATE_PENDING || i->state == INSTANCE_STATE_STARTING);
 }
 
-void logs_read(struct reads *r, struct context *c, struct turn *t, const struct event_log_read *e)
+void logs_on_read(struct reads *r, struct context *c, struct turn *t,
+                  const struct event_log_read *e)
 {
     static const struct log_page empty = {0};
     struct buf out = {0};

@@ -7,13 +7,14 @@
 
 struct catalog;
 
-#define LOGS_TAIL     16384u
-#define LOGS_READ_MAX 262144u
+#define LOGS_DEFAULT_TAIL 16384u
+#define LOGS_READ_MAX     262144u
 
 /* Handles an authorized get_logs. `forwarded` is set if it arrived inside a `forward` message. */
 void logs_get(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
               bool forwarded);
-void logs_read(struct reads *r, struct context *c, struct turn *t, const struct event_log_read *e);
+void logs_on_read(struct reads *r, struct context *c, struct turn *t,
+                  const struct event_log_read *e);
 
 /* Returns the current name of a service, or `name` itself if the service no longer exists, since logs outlive it. */
 struct bytes logs_service_name(const struct catalog *c, struct bytes name);

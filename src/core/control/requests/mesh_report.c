@@ -80,7 +80,7 @@ void mesh_report_update(struct mesh_report *m, struct bytes status, const struct
 
     if (t->now_us - m->received_us > MESH_REPORT_RECENT)
         /* Report the first request after a pause immediately. */
-        m->recent.at_us = t->now_us - MESH_REPORT_RECENT;
+        m->recent.sampled_us = t->now_us - MESH_REPORT_RECENT;
     m->received_us = t->now_us;
     m->mem = (struct arena){0};
     if (mesh_status_decode(&m->status, arena_bytes(&m->mem, status), &m->mem, &err))
@@ -100,11 +100,11 @@ enum mesh_trust_status mesh_report_state(const struct mesh_report *m)
     if (m->status.starting)
         return MESH_TRUST_UNKNOWN;
     /* `entry` is the reason why this host cannot accept encrypted traffic from other hosts. */
-    return m->status.entry.len ? MESH_TRUST_SHUT : MESH_TRUST_WORKS;
+    return m->status.entry.len ? MESH_TRUST_NO_INBOUND : MESH_TRUST_WORKS;
 }
 
-const struct mesh_info *mesh_report_service(const struct mesh_report *m, const struct context *c,
-                                            const struct service_spec *spec, struct arena *mem)
+const struct mesh_info *mesh_report_describe(const struct mesh_report *m, const struct context *c,
+                                             const struct service_spec *spec, struct arena *mem)
 {
     const struct mesh_info *reported = spec ? find_service_info(&m->status, spec->name) : NULL;
     struct mesh_info *info;
@@ -121,7 +121,7 @@ const struct mesh_info *mesh_report_service(const struct mesh_report *m, const s
     /* `goes_on`: the mesh still serves with its previous configuration. */
     if (m->status.problem.len && !m->status.goes_on)
         info->problem = m->status.problem;
-    mesh_address_print(&address, mesh_number(c->mesh, spec->name));
+    mesh_address_print(&address, mesh_ensure_number(c->mesh, spec->name));
     info->service = spec->name;
     info->address = arena_bytes(mem, buf_bytes(&address));
     buf_deinit(&address);
@@ -145,7 +145,7 @@ static void explain_canary(struct lines *l, const struct context *c, const struc
     if (row.withdrawn)
         lines_add(l, "its canary no longer gets requests: " BYTES_FMT " (seen by " BYTES_FMT ")",
                   BYTES_ARG(row.why), BYTES_ARG(node_name(&c->catalog, &row.node)));
-    else if (row.ppm == MESH_CANARIES_ALL)
+    else if (row.ppm == MESH_CANARIES_ALL_PPM)
         lines_add(l,
                   "the canary " BYTES_FMT
                   " has succeeded and gets all requests: apply it as " BYTES_FMT,
@@ -158,7 +158,7 @@ static void explain_canary(struct lines *l, const struct context *c, const struc
 void mesh_report_explain(struct lines *l, const struct mesh_report *m, const struct context *c,
                          const struct state *state, const struct service_spec *spec)
 {
-    const struct mesh_info *info = mesh_report_service(m, c, spec, &l->mem);
+    const struct mesh_info *info = mesh_report_describe(m, c, spec, &l->mem);
 
     if (!info)
         return;
@@ -257,7 +257,7 @@ static uint32_t collect_service(const struct mesh_info *s, struct mesh_count *c,
 }
 
 /* Returns a copy of `s` that uses the last known latencies if the current window has none. */
-static struct mesh_info with_latency(const struct mesh_info *s, struct mesh_count *c)
+static struct mesh_info fill_in_latency(const struct mesh_info *s, struct mesh_count *c)
 {
     struct mesh_info ret = *s;
 
@@ -273,7 +273,7 @@ static struct mesh_info with_latency(const struct mesh_info *s, struct mesh_coun
 static uint32_t collect_metrics(const struct mesh_report *m, struct mesh_counts *since,
                                 kith_time now_us, struct metric_value *ret, struct arena *mem)
 {
-    uint64_t interval_us = now_us > since->at_us ? (uint64_t)(now_us - since->at_us) : 1;
+    uint64_t interval_us = now_us > since->sampled_us ? (uint64_t)(now_us - since->sampled_us) : 1;
     uint32_t n = 0;
 
     for (uint32_t i = 0; i < m->status.services_n; i++) {
@@ -282,24 +282,24 @@ static uint32_t collect_metrics(const struct mesh_report *m, struct mesh_counts 
 
         if (!c)
             continue;
-        const struct mesh_info known = with_latency(s, c);
+        const struct mesh_info known = fill_in_latency(s, c);
 
         n += collect_service(since == &m->recent ? &known : s, c, interval_us, ret + n, mem);
     }
-    since->at_us = now_us;
+    since->sampled_us = now_us;
     return n;
 }
 
-uint32_t mesh_report_metrics(struct mesh_report *m, kith_time now_us, struct metric_value *ret,
-                             struct arena *mem)
+uint32_t mesh_report_sample(struct mesh_report *m, kith_time now_us, struct metric_value *ret,
+                            struct arena *mem)
 {
     return collect_metrics(m, &m->history, now_us, ret, mem);
 }
 
-uint32_t mesh_report_recent(struct mesh_report *m, kith_time now_us, struct metric_value *ret,
-                            struct arena *mem)
+uint32_t mesh_report_sample_recent(struct mesh_report *m, kith_time now_us,
+                                   struct metric_value *ret, struct arena *mem)
 {
-    return now_us - m->recent.at_us < MESH_REPORT_RECENT
+    return now_us - m->recent.sampled_us < MESH_REPORT_RECENT
                ? 0
                : collect_metrics(m, &m->recent, now_us, ret, mem);
 }

@@ -22,14 +22,14 @@ struct mesh_count {
 struct mesh_counts { /* counters at `sampled_us`, the baseline for rates */
     struct mesh_count items[MESH_REPORT_SERVICES];
     uint32_t n;
-    kith_time at_us;
+    kith_time sampled_us;
 };
 
 struct mesh_report { /* valid when zeroed */
     struct mesh_status status;
     bool received;
     struct arena mem;
-    /* Baselines of mesh_report_metrics() and mesh_report_recent(). */
+    /* Baselines of mesh_report_sample() and mesh_report_sample_recent(). */
     struct mesh_counts history, recent;
     kith_time received_us;
 };
@@ -46,8 +46,8 @@ enum mesh_trust_status mesh_report_state(const struct mesh_report *m);
 
 /* Returns a service's mesh status, or the reason why it is unreachable on this host; NULL if it has no `mesh:`.
  * Allocates in `mem`, and borrows from `m` and `spec`. */
-const struct mesh_info *mesh_report_service(const struct mesh_report *m, const struct context *c,
-                                            const struct service_spec *spec, struct arena *mem);
+const struct mesh_info *mesh_report_describe(const struct mesh_report *m, const struct context *c,
+                                             const struct service_spec *spec, struct arena *mem);
 
 /* Adds mesh problems and canary status to `kith why`. */
 void mesh_report_explain(struct lines *l, const struct mesh_report *m, const struct context *c,
@@ -56,11 +56,11 @@ void mesh_report_explain(struct lines *l, const struct mesh_report *m, const str
 /* Writes service/NAME/requests, errors, latency_p50, p95 and p99 since the last call, for the first
  * MESH_REPORT_SERVICES services that received requests here. `ret` must hold MESH_REPORT_SERIES entries for each.
  * Allocates names in `mem`. Returns the count. */
-uint32_t mesh_report_metrics(struct mesh_report *m, kith_time now_us, struct metric_value *ret,
-                             struct arena *mem);
-/* Like mesh_report_metrics(), with its own baseline and the last known latencies. Returns 0 until MESH_REPORT_RECENT
- * has passed since the previous sample. */
-uint32_t mesh_report_recent(struct mesh_report *m, kith_time now_us, struct metric_value *ret,
+uint32_t mesh_report_sample(struct mesh_report *m, kith_time now_us, struct metric_value *ret,
                             struct arena *mem);
+/* Like mesh_report_sample(), with its own baseline and the last known latencies. Returns 0 until MESH_REPORT_RECENT
+ * has passed since the previous sample. */
+uint32_t mesh_report_sample_recent(struct mesh_report *m, kith_time now_us,
+                                   struct metric_value *ret, struct arena *mem);
 
 #endif

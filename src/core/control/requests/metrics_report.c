@@ -37,10 +37,10 @@ static struct bytes stack_of(const struct report_builder *r, const struct servic
 static void list_services(struct report_builder *r)
 {
     const struct catalog *c = r->catalog;
-    struct context *x = &r->control->context;
-    struct service_metrics *services = arena_array(&r->mem, c->known + 1, sizeof(*services));
-    struct job_metrics *jobs = arena_array(&r->mem, c->known + 1, sizeof(*jobs));
-    struct backup_metrics *backups = arena_array(&r->mem, c->known + 1, sizeof(*backups));
+    struct context *ctx = &r->control->context;
+    struct service_metrics *services = arena_array(&r->mem, c->known_n + 1, sizeof(*services));
+    struct job_metrics *jobs = arena_array(&r->mem, c->known_n + 1, sizeof(*jobs));
+    struct backup_metrics *backups = arena_array(&r->mem, c->known_n + 1, sizeof(*backups));
     const struct service *s;
 
     r->report.services = services;
@@ -48,21 +48,21 @@ static void list_services(struct report_builder *r)
     r->report.backups = backups;
     SERVICES_FOREACH(s, c)
     {
-        if (!service_exists(c, s) || catalog_named(c, s->row.name) != s)
+        if (!service_exists(c, s) || catalog_find_current(c, s->row.name) != s)
             continue;
         if (s->backed_up)
-            backups[r->report.backups_n++] = backup_list_metrics(x, r->t, s);
+            backups[r->report.backups_n++] = backup_list_metrics(ctx, r->t, s);
         if (s->job) {
-            jobs[r->report.jobs_n] = jobs_metrics(x, r->t, s);
+            jobs[r->report.jobs_n] = jobs_collect_metrics(ctx, r->t, s);
             jobs[r->report.jobs_n++].stack = stack_of(r, s);
             continue;
         }
         services[r->report.services_n++] =
             (struct service_metrics){.service = s->row.name,
                                      .stack = stack_of(r, s),
-                                     .desired = service_wanted(c, s),
-                                     .running = service_running(c, s),
-                                     .healthy = service_healthy(c, s),
+                                     .desired = service_wanted_count(c, s),
+                                     .running = service_count_running(c, s),
+                                     .healthy = service_count_healthy(c, s),
                                      .completed = service_count_done(s, /* succeeded= */ true)};
     }
 }
@@ -74,13 +74,13 @@ static void list_certificates(struct report_builder *r)
     if (!certificates_are_used(r->catalog, r->t->state))
         return;
     struct certificates all = certificates_list(r->catalog, r->t->state, &r->mem);
-    const char *obstacle = certificate_status_obstacle(c, r->t->state, &all);
+    const char *obstacle = certificate_find_obstacle(c, r->t->state, &all);
     struct certificate_metrics *list = arena_array(&r->mem, all.n + 1, sizeof(*list));
 
     r->report.certificates = list;
     for (uint32_t i = 0; i < all.n; i++) {
         struct certificate_info info =
-            certificate_status(c, r->t, &all, &all.items[i], obstacle, &r->mem);
+            certificate_describe(c, r->t, &all, &all.items[i], obstacle, &r->mem);
 
         if (!bytes_equal_str(info.state, "off"))
             list[r->report.certificates_n++] =
@@ -132,7 +132,7 @@ static void list_queues(struct report_builder *r)
     struct queue_metrics *list = arena_array(&r->mem, BUS_SERIES_MAX, sizeof(*list));
 
     r->report.queues = list;
-    if (r->t->now_us - f->at_us >= FACTS_MAX_AGE)
+    if (r->t->now_us - f->measured_us >= FACTS_MAX_AGE)
         return;
     for (uint32_t i = 0; i < f->measured_n && r->report.queues_n < BUS_SERIES_MAX; i++)
         r->report.queues_n += read_queue(&list[r->report.queues_n], &f->measured[i]);
@@ -304,7 +304,7 @@ void metrics_report_answer(struct control *c, struct turn *t, const struct incom
     struct wire_error err;
 
     if (get_metrics_report_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     } else {
         write_report(&out, c, t, /* cluster= */ !request.host_only, /* queues= */ true);
         reply_send(t, in, WIRE_METRICS_REPORT, &out);
@@ -318,7 +318,7 @@ void metrics_report_push(struct control *c, struct turn *t)
     const struct ulid *bus_host = bus_series_host(&c->context.catalog);
     struct buf out = {0};
 
-    write_report(&out, c, t, exporting_reports_cluster(&c->context, t),
+    write_report(&out, c, t, exporting_is_cluster_reporter(&c->context, t),
                  bus_host && ulid_equal(bus_host, &c->context.self));
     effects_add(t->out, &(struct effect){.kind = EFFECT_PUSH_METRICS,
                                          .push_metrics.report = buf_bytes(&out)});

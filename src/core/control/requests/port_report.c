@@ -22,8 +22,8 @@ static struct bytes find_listening_program(const struct network_row *host,
 }
 
 /* Appends why the host cannot publish the ports from p->port to p->port + p->more, if it cannot. */
-static void describe_host(struct buf *out, struct bytes name, const struct network_row *host,
-                          const struct published_port *p)
+static void print_host_problem(struct buf *out, struct bytes name, const struct network_row *host,
+                               const struct published_port *p)
 {
     const char *separator = out->len ? "; " : "";
 
@@ -60,10 +60,10 @@ static struct port_info describe_port(const struct catalog *c, const struct host
                    PORT_PUBLISHED_LAST);
     for (uint32_t k = 0; k < hosts->count; k++) {
         if (node_is_alive(c, &hosts->items[k].node))
-            describe_host(&problem, node_name(c, &hosts->items[k].node), &hosts->items[k].row,
-                          &info.published);
+            print_host_problem(&problem, node_name(c, &hosts->items[k].node), &hosts->items[k].row,
+                               &info.published);
     }
-    info.problem = wire_text_make(mem, buf_bytes(&problem), PORT_INFO_PROBLEM_MAX);
+    info.problem = wire_text_sanitize(mem, buf_bytes(&problem), PORT_INFO_PROBLEM_MAX);
     buf_deinit(&problem);
     return info;
 }

@@ -15,7 +15,7 @@ struct read_wait reads_begin(struct reads *r, const struct incoming *in, bool fo
                               .correlation = in->envelope->correlation,
                               .forwarded = forwarded,
                               .timeout_us = READS_TIMEOUT,
-                              .number = ++r->last};
+                              .id = ++r->last_id};
 }
 
 /* ---- responses ---- */
@@ -68,7 +68,7 @@ bool reads_add(struct reads *r, struct context *c, struct turn *t, struct read_w
         reads_fail(t, w, FAIL_CODE_BUSY, "too many file reads are in flight: try again");
         return false;
     }
-    w->until_us = t->now_us + w->timeout_us;
+    w->deadline_us = t->now_us + w->timeout_us;
     r->waits[r->count++] = *w;
     c->dirty = true; /* recompute the deadline */
     return true;
@@ -95,7 +95,7 @@ void reads_forward(struct reads *r, struct context *c, struct turn *t, const str
     if (!reads_add(r, c, t, w))
         return;
     forward_encode(&out, &request);
-    post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), w->number);
+    post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), w->id);
     buf_deinit(&out);
 }
 
@@ -108,7 +108,7 @@ static uint32_t find_wait(const struct reads *r, uint64_t number)
 {
     uint32_t k = 0;
 
-    while (k < r->count && r->waits[k].number != number)
+    while (k < r->count && r->waits[k].id != number)
         k++;
     return k;
 }
@@ -146,15 +146,15 @@ void reads_relay_response(struct reads *r, struct turn *t, const struct incoming
     arena_deinit(&mem);
 }
 
-kith_time reads_settle(struct reads *r, const struct context *c, struct turn *t)
+kith_time reads_reconcile(struct reads *r, const struct context *c, struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
 
     for (uint32_t k = r->count; k-- > 0;) {
         struct read_wait w = r->waits[k];
 
-        if (t->now_us < w.until_us) {
-            at_us = kith_time_min(at_us, w.until_us);
+        if (t->now_us < w.deadline_us) {
+            at_us = kith_time_min(at_us, w.deadline_us);
             continue;
         }
         remove_wait(r, k);
@@ -176,7 +176,7 @@ bool reads_route_instance(struct reads *r, struct context *c, struct turn *t,
     if (i)
         found = (struct failed_instance){.id = *instance_id(i), .node = *instance_node(i)};
     if (!i && (kind != WIRE_GET_LOGS || !version_find_failed(t->state, what, &found))) {
-        reads_fail(t, w, FAIL_CODE_NOT_FOUND, "%s", find_instance_failure(c, what, &mem));
+        reads_fail(t, w, FAIL_CODE_NOT_FOUND, "%s", find_instance_error_text(c, what, &mem));
         arena_deinit(&mem);
     } else if (ulid_equal(&found.node, &c->self)) {
         w->instance = found.id;

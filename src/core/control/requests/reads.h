@@ -15,7 +15,7 @@ struct context;
 
 /* A "wait": one request in flight. */
 struct read_wait {
-    uint64_t number;      /* id of the local read, or correlation id of the forwarded request */
+    uint64_t id;          /* id of the local read, or correlation id of the forwarded request */
     struct ulid instance; /* the local instance that the request targets */
     char service[GET_LOGS_SERVICE_MAX + 1]; /* if set, the log must belong to this service */
     struct ulid node;                       /* the host forwarded to; zero for a local read */
@@ -24,13 +24,13 @@ struct read_wait {
     bool forwarded;       /* the requester is another host, acting for its client */
     bool hides_output;    /* the client may not read health check output (common/check_text.h) */
     kith_time timeout_us; /* READS_TIMEOUT; may be changed before reads_add() */
-    kith_time until_us;
+    kith_time deadline_us;
 };
 
 struct reads { /* zero-initialize for an empty set */
     struct read_wait waits[READS_MAX];
     uint32_t count;
-    uint64_t last;
+    uint64_t last_id;
 };
 
 /* Prepares a wait without registering it. `forwarded` is set if the request arrived inside a `forward` message. */
@@ -63,6 +63,6 @@ bool reads_take(struct reads *r, uint64_t number, struct read_wait *ret);
 /* Relays the response to a forwarded request. */
 void reads_relay_response(struct reads *r, struct turn *t, const struct incoming *in);
 /* Fails expired requests. Returns the next deadline. */
-kith_time reads_settle(struct reads *r, const struct context *c, struct turn *t);
+kith_time reads_reconcile(struct reads *r, const struct context *c, struct turn *t);
 
 #endif

@@ -12,8 +12,8 @@
 #include "core/wire/gen/request_handlers.h"
 #include "core/wire/text.h"
 
-#define TABLES      64u /* upper bound of table ids */
-#define NEAREST_MAX 64u /* spelling suggestions per response; each scans all services */
+#define TABLES          64u /* upper bound of table ids */
+#define SUGGESTIONS_MAX 64u /* spelling suggestions per response; each scans all services */
 
 /* ---- tables ---- */
 
@@ -47,8 +47,8 @@ static void send_tables(const struct context *c, struct turn *t, const struct in
         if (entry.rows)
             tables[n++] = entry;
     }
-    tables[n++] =
-        (struct table_info){.table = bytes_str("(deleted)"), .rows = state_tombstones(t->state)};
+    tables[n++] = (struct table_info){.table = bytes_str("(deleted)"),
+                                      .rows = state_tombstone_count(t->state)};
     registry_encode(&out, &(struct registry){.tables = tables, .tables_n = n});
     reply_send(t, in, WIRE_REGISTRY, &out);
     buf_deinit(&out);
@@ -79,7 +79,7 @@ static void list_stale(void *arg, const struct stale *entry)
     if (l->count < STALE_LIST_STALE_MAX_ITEMS)
         l->items[l->count++] = (struct stale_info){
             .table = table,
-            .subject = wire_text_make(l->mem, entry->subject, STALE_INFO_SUBJECT_MAX),
+            .subject = wire_text_sanitize(l->mem, entry->subject, STALE_INFO_SUBJECT_MAX),
             .rows = 1,
             .why = bytes_str(entry->why),
             .remedy = arena_bytes(l->mem, remedy)};
@@ -106,7 +106,7 @@ void registry_answer(struct control *control, struct turn *t, const struct incom
     struct wire_error err;
 
     if (get_registry_decode(&request, in->payload, &mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else if (request.stale)
         send_stale_rows(c, t, in, &mem);
     else
@@ -145,8 +145,8 @@ static void add_ref(struct refs_query *r, const struct service *from, const stru
         return;
     }
     entry->state = REF_STATE_MISSING;
-    if (r->missing++ < NEAREST_MAX)
-        entry->nearest = references_nearest(r->catalog, ref->name, r->mem);
+    if (r->missing++ < SUGGESTIONS_MAX)
+        entry->nearest = references_suggest_name(r->catalog, ref->name, r->mem);
 }
 
 static void add_refs(struct refs_query *r, const struct service *s)
@@ -170,7 +170,7 @@ static void send_refs(struct refs_query *r, struct turn *t, const struct incomin
     r->items = arena_array(r->mem, REFS_REFS_MAX_ITEMS, sizeof(*r->items));
     NAMES_FOREACH(n, r->catalog)
     {
-        const struct service *s = catalog_named(r->catalog, content_key(n));
+        const struct service *s = catalog_find_current(r->catalog, content_key(n));
 
         if (s && service_has_spec(s))
             add_refs(r, s);
@@ -194,7 +194,7 @@ void registry_answer_refs(struct control *control, struct turn *t, const struct 
     struct wire_error err;
 
     if (get_refs_decode(&request, in->payload, &mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else
         send_refs(&(struct refs_query){.catalog = &c->catalog,
                                        .name = request.service,

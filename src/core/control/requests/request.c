@@ -59,7 +59,7 @@ struct handler {
 /* `call` is NULL if the message is for another part. */
 static struct handler handler_of(uint32_t kind);
 
-/* Checks the sender's kind, and fails the request if it is not allowed. control_admit() has already checked its
+/* Checks the sender's kind, and fails the request if it is not allowed. control_authorize() has already checked its
  * roles. */
 static bool authorize_sender(struct turn *t, const struct incoming *in, enum authority_verb verb)
 {
@@ -133,9 +133,9 @@ static void receive_forward(struct control *c, struct turn *t, const struct inco
 /* Passes the response to a `forward` to the module that waits for it. */
 static void receive_forwarded(struct control *c, struct turn *t, const struct incoming *in)
 {
-    if (!forwarding_receive(&c->store, t, in) && !check_now_forwarded(&c->check_waiters, t, in) &&
-        !why_output_forwarded(&c->why_waits, t, in) &&
-        !log_list_forwarded(&c->log_lists, &c->context, in))
+    if (!forwarding_receive(&c->store, t, in) && !check_now_on_response(&c->check_waiters, t, in) &&
+        !why_output_on_response(&c->why_waits, t, in) &&
+        !log_list_on_response(&c->log_lists, &c->context, in))
         reads_relay_response(&c->reads, t, in);
 }
 

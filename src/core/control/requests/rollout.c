@@ -29,15 +29,15 @@ static void print_needs(struct buf *out, const struct context *c, const struct t
     kith_time at_us = KITH_NEVER;
     struct arena mem = {0};
     const struct bytes *names;
-    uint32_t n = spec ? host_order_waits(c, spec, t->now_us, &mem, &names, &at_us) : 0;
+    uint32_t n = spec ? host_order_list_unmet(c, spec, t->now_us, &mem, &names, &at_us) : 0;
 
     for (uint32_t k = 0; k < n; k++)
         buf_printf(out, "%s" BYTES_FMT, k ? ", " : "; it needs ", BYTES_ARG(names[k]));
-    const struct start_dependency *unmet = spec ? start_order_unmet(&c->catalog, spec) : NULL;
+    const struct start_dependency *unmet = spec ? start_order_find_unmet(&c->catalog, spec) : NULL;
 
     if (unmet)
         buf_printf(out, "; it waits for " BYTES_FMT " %s", BYTES_ARG(unmet->service),
-                   start_order_goal(unmet->condition));
+                   start_order_goal_text(unmet->condition));
     arena_deinit(&mem);
 }
 
@@ -78,7 +78,7 @@ void rollout_print_waits(struct buf *out, const struct place *place, const struc
         print_location(out, c, p->next);
         buf_str(out, " is next");
     } else {
-        buf_printf(out, "running instances: %u", service_running(&c->catalog, s));
+        buf_printf(out, "running instances: %u", service_count_running(&c->catalog, s));
     }
     arena_deinit(&mem);
     if (p->next && p->unhealthy)
@@ -89,7 +89,7 @@ void rollout_print_waits(struct buf *out, const struct place *place, const struc
             "; the last healthy instance does not stop for an untested version: free capacity for another instance, or scale to 1");
     if (p->next)
         print_needs(out, c, t, s);
-    if (p->unhealthy_new && members_feature(c->catalog.members) < FEATURE_VERSIONS)
+    if (p->unhealthy_new && members_feature_level(c->catalog.members) < FEATURE_VERSIONS)
         buf_str(out, "; automatic rollback is off while a host runs an earlier release");
 }
 
@@ -109,7 +109,7 @@ static void fill_version(const struct state *state, const struct service *s, con
         ret->image = spec->container.image;
         ret->digest = spec->container.digest;
     }
-    if (version_verdict(state, &s->id, &ret->id, &verdict, mem)) {
+    if (version_read_verdict(state, &s->id, &ret->id, &verdict, mem)) {
         ret->state = verdict.bad ? VERSION_STATE_BAD : VERSION_STATE_GOOD;
         ret->why = arena_bytes(mem, verdict.why);
     }
@@ -123,8 +123,9 @@ static void mark_implicitly_good(const struct state *state, const struct service
     struct ulid before;
 
     for (uint32_t k = 0; k < r->versions_n; k++) {
-        bool good = versions[k].runs ? r->settled
-                                     : !version_before(state, &s->id, &versions[k].id, &before);
+        bool good = versions[k].runs
+                        ? r->settled
+                        : !version_find_previous(state, &s->id, &versions[k].id, &before);
 
         if (versions[k].state == VERSION_STATE_OPEN && good)
             versions[k].state = VERSION_STATE_GOOD;
@@ -136,17 +137,17 @@ static void list_versions(const struct state *state, const struct service *s, st
                           struct arena *mem)
 {
     struct version_info *items = arena_array(mem, ROLLOUT_VERSIONS_MAX_ITEMS + 1, sizeof(*items));
-    struct bytes all = ulid_bytes(&s->id);
+    struct bytes prefix = ulid_bytes(&s->id);
 
-    for (const struct row *row = state_first(state, TABLE_ID_SPEC, all); row;
-         row = state_next(state, row, all)) {
-        struct version_info one;
+    for (const struct row *row = state_first(state, TABLE_ID_SPEC, prefix); row;
+         row = state_next(state, row, prefix)) {
+        struct version_info version;
         uint32_t k = ret->versions_n;
 
-        fill_version(state, s, row, &one, mem);
-        for (; k > 0 && items[k - 1].at_ms < one.at_ms; k--)
+        fill_version(state, s, row, &version, mem);
+        for (; k > 0 && items[k - 1].at_ms < version.at_ms; k--)
             items[k] = items[k - 1];
-        items[k] = one;
+        items[k] = version;
         if (ret->versions_n < ROLLOUT_VERSIONS_MAX_ITEMS)
             ret->versions_n++;
     }
@@ -157,11 +158,11 @@ static void list_versions(const struct state *state, const struct service *s, st
 struct bytes rollout_rollback_reason(const struct state *state, const struct service *s,
                                      struct arena *mem)
 {
-    struct ulid applied = service_applied(s);
+    struct ulid applied = service_applied_version(s);
     struct version_row verdict;
 
     if (ulid_equal(&applied, &s->row.spec) ||
-        !version_verdict(state, &s->id, &applied, &verdict, mem))
+        !version_read_verdict(state, &s->id, &applied, &verdict, mem))
         return (struct bytes){0};
     return verdict.why.len ? arena_bytes(mem, verdict.why) : bytes_str("it did not become healthy");
 }
@@ -176,7 +177,7 @@ void rollout_answer(struct place *place, struct context *c, struct turn *t,
     struct wire_error err;
 
     if (get_rollout_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         return;
     }
     const struct service *s = catalog_find(&c->catalog, request.service);
@@ -189,7 +190,7 @@ void rollout_answer(struct place *place, struct context *c, struct turn *t,
     }
     progress_compute(&c->catalog, s, &p);
     struct rollout response = {.service = s->row.name,
-                               .settled = progress_settled(&c->catalog, s, &p),
+                               .settled = progress_is_settled(&c->catalog, s, &p),
                                .wanted = p.wanted,
                                .well = p.healthy,
                                .changed = p.updated,

@@ -13,7 +13,7 @@ enum { SERVICE_READY = 60, SERVICE_STEADY = 20, SERVICE_DEPENDENCIES = 20 };
 enum { HOST_INSTANCES = 50, HOST_DISK = 15, HOST_MEMORY = 15, HOST_CPU = 10, HOST_CHECKS = 10 };
 enum { CLUSTER_SERVICES = 60, CLUSTER_HOSTS = 25, CLUSTER_MAJORITY = 15 };
 
-#define LOAD_WHOLE      250u /* 100 % in the units of core/state/loads.h */
+#define LOAD_FULL_SCALE 250u /* 100 % in the units of core/state/loads.h */
 #define LOAD_OK_PERCENT 90u  /* utilization up to this percentage costs no points */
 
 struct ratio { /* 0 of 0 earns full points */
@@ -33,7 +33,7 @@ static void add_part(const struct score_inputs *inputs, struct score *s, const c
         .name = bytes_str(name),
         .points = points,
         .most = max_points,
-        .why = wire_text_make(inputs->mem, bytes_str(why), HEALTH_PART_WHY_MAX),
+        .why = wire_text_sanitize(inputs->mem, bytes_str(why), HEALTH_PART_WHY_MAX),
     };
     s->points += points;
     s->state = s->points == FULL ? HEALTH_STATE_HEALTHY : HEALTH_STATE_DEGRADED;
@@ -51,7 +51,8 @@ static void mark_down(struct score *s)
     s->state = HEALTH_STATE_DOWN;
 }
 
-struct health_item score_item(const struct score *s, enum health_subject kind, struct bytes name)
+struct health_item score_summarize(const struct score *s, enum health_subject kind,
+                                   struct bytes name)
 {
     struct health_item item = {.kind = kind, .name = name, .state = s->state, .score = s->points};
     uint32_t worst_loss = 0;
@@ -71,12 +72,13 @@ bool score_includes(const struct catalog *c, const struct instance *i)
 {
     struct slot slot = instance_slot(i);
 
-    return instance_placed(c, i) && service_wants_slot(c, i->service, &slot);
+    return instance_is_placed(c, i) && service_wants_slot(c, i->service, &slot);
 }
 
 static bool is_ready(const struct catalog *c, const struct instance *i)
 {
-    return instance_is_serving(c, i) || (i->succeeded && instance_placed(c, i) && instance_done(i));
+    return instance_is_serving(c, i) ||
+           (i->succeeded && instance_is_placed(c, i) && instance_is_done(i));
 }
 
 /* Returns NULL if the instance is steady. */
@@ -84,7 +86,8 @@ static const char *unsteady_reason(const struct score_inputs *inputs, const stru
 {
     struct arena mem = {0};
     const struct instance_row *reported = instance_decode(i, &mem);
-    bool recent = inputs->turn->wall_us / KITH_MS - reported->started_ms < SCORE_STEADY / KITH_MS;
+    bool recent =
+        inputs->turn->wall_us / KITH_MS - reported->started_ms < SCORE_STEADY_AFTER / KITH_MS;
     const char *why = NULL;
 
     if (reported->flaps)
@@ -97,9 +100,9 @@ static const char *unsteady_reason(const struct score_inputs *inputs, const stru
 
 static bool is_dependency_up(const struct catalog *c, const struct service *s)
 {
-    return s && (service_must_keep_serving(c, s) ? service_serving(c, s) > 0
-                 : s->job                        ? service_succeeded(s)
-                                                 : service_active(c, s));
+    return s && (service_must_keep_serving(c, s) ? service_count_serving(c, s) > 0
+                 : s->job                        ? service_has_succeeded(s)
+                                                 : service_is_active(c, s));
 }
 
 /* `needs` weigh twice as much as `wants`. An ignored edge counts as unavailable. */
@@ -116,14 +119,14 @@ static void add_dependencies(const struct score_inputs *inputs, struct score *re
         uint32_t weight = e.optional ? 1 : 2;
 
         ratio.total += weight;
-        if (!e.held && is_dependency_up(c, e.to))
+        if (!e.ignored && is_dependency_up(c, e.to))
             ratio.count += weight;
         else
             buf_printf(&why, "%sit %s " BYTES_FMT ", %s", why.len ? "; " : "",
                        e.optional ? "wants" : "needs", BYTES_ARG(e.name),
-                       e.held ? "and that dependency is ignored"
-                       : e.to ? "which is not serving"
-                              : "which does not exist");
+                       e.ignored ? "and that dependency is ignored"
+                       : e.to    ? "which is not serving"
+                                 : "which does not exist");
     }
     if (!why.len)
         buf_str(&why, ratio.total ? "all of its dependencies are available" : "it has none");
@@ -135,7 +138,7 @@ struct score score_instance(const struct score_inputs *inputs, const struct inst
 {
     const struct catalog *c = &inputs->context->catalog;
     const char *fault = unsteady_reason(inputs, i);
-    bool ready = is_ready(c, i) || instance_healthy(c, i);
+    bool ready = is_ready(c, i) || instance_is_healthy(c, i);
     struct score ret = {0};
 
     add_part(inputs, &ret, "ready", SERVICE_READY, full_ratio,
@@ -154,7 +157,7 @@ struct score score_instance(const struct score_inputs *inputs, const struct inst
 struct score score_service(const struct score_inputs *inputs, const struct service *s)
 {
     const struct catalog *c = &inputs->context->catalog;
-    uint32_t wanted = service_wanted(c, s), ready = 0, unsteady_n = 0;
+    uint32_t wanted = service_wanted_count(c, s), ready = 0, unsteady_n = 0;
     const char *fault = NULL;
     const struct instance *i;
     struct score ret = {0};
@@ -162,11 +165,11 @@ struct score score_service(const struct score_inputs *inputs, const struct servi
     if (!wanted)
         return ret;
     INSTANCES_FOREACH (i, service_instances(s)) {
-        const char *one = score_includes(c, i) ? unsteady_reason(inputs, i) : NULL;
+        const char *reason = score_includes(c, i) ? unsteady_reason(inputs, i) : NULL;
 
         ready += is_ready(c, i) && ready < wanted;
-        unsteady_n += one && unsteady_n < wanted;
-        fault = one ? one : fault;
+        unsteady_n += reason && unsteady_n < wanted;
+        fault = reason ? reason : fault;
     }
     add_part(inputs, &ret, "ready", SERVICE_READY, (struct ratio){ready, wanted},
              arena_printf(inputs->mem, "%u of %u instances are ready", ready, wanted));
@@ -195,7 +198,7 @@ static void add_instances(const struct score_inputs *inputs, struct score *ret,
 
         if (i && score_includes(c, i)) {
             placed++;
-            ready += is_ready(c, i) || instance_healthy(c, i);
+            ready += is_ready(c, i) || instance_is_healthy(c, i);
         }
     }
     add_part(inputs, ret, "instances", HOST_INSTANCES, (struct ratio){ready, placed},
@@ -205,7 +208,8 @@ static void add_instances(const struct score_inputs *inputs, struct score *ret,
 static void add_load(const struct score_inputs *inputs, struct score *ret, const char *name,
                      uint32_t max_points, const uint32_t *used)
 {
-    uint32_t percent = used ? (*used < LOAD_WHOLE ? *used : LOAD_WHOLE) * FULL / LOAD_WHOLE : 0;
+    uint32_t percent =
+        used ? (*used < LOAD_FULL_SCALE ? *used : LOAD_FULL_SCALE) * FULL / LOAD_FULL_SCALE : 0;
 
     add_part(inputs, ret, name, max_points, (struct ratio){FULL - percent, FULL - LOAD_OK_PERCENT},
              used ? arena_printf(inputs->mem, "%u %% of its %s is in use", percent, name)
@@ -218,7 +222,7 @@ struct score score_host(const struct score_inputs *inputs, const struct member *
     enum endpoint_health checks = registrations_host_health(inputs->endpoints, &m->id);
     bool stalled = loads_host_is_stalled(t->loads, &m->id, t->now_us);
     struct load_value load = {0};
-    bool known = !stalled && loads_host(t->loads, &m->id, t->now_us, &load);
+    bool known = !stalled && loads_get_host(t->loads, &m->id, t->now_us, &load);
     uint32_t cpu = load.value >> 8, memory = load.value & 0xffu;
     struct score ret = {0};
 
@@ -276,7 +280,7 @@ struct score score_cluster(const struct score_inputs *inputs, const struct healt
     (void)add_mean(inputs, &ret, HEALTH_SUBJECT_HOST, items, n);
     add_part(inputs, &ret, "majority", CLUSTER_MAJORITY,
              quorum_has_majority(votes) ? full_ratio : zero_ratio,
-             arena_printf(inputs->mem, "%u of %u voters are alive", votes.alive, votes.known));
+             arena_printf(inputs->mem, "%u of %u voters are alive", votes.alive, votes.total));
     if (down)
         ret.state = HEALTH_STATE_DOWN;
     return ret;

@@ -12,7 +12,7 @@ struct endpoint_set;
 
 #define SCORE_PARTS_MAX 5
 /* After an unexpected exit, an instance counts as steady again once it has been up this long. */
-#define SCORE_STEADY (10 * KITH_MIN)
+#define SCORE_STEADY_AFTER (10 * KITH_MIN)
 
 struct score {
     enum health_state state;
@@ -36,7 +36,8 @@ struct score score_cluster(const struct score_inputs *inputs, const struct healt
                            uint32_t n);
 
 /* Summarizes a score, with the reason of the part that loses the most points. */
-struct health_item score_item(const struct score *s, enum health_subject kind, struct bytes name);
+struct health_item score_summarize(const struct score *s, enum health_subject kind,
+                                   struct bytes name);
 /* Whether the instance should be serving now, and so affects the scores of its host and service. */
 bool score_includes(const struct catalog *c, const struct instance *i);
 

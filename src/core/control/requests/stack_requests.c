@@ -40,21 +40,21 @@ static void find_failure(const struct listing *l, const struct service *s,
                          struct stack_service *ret)
 {
     struct bytes rollback = rollout_rollback_reason(l->t->state, s, l->mem);
-    struct ulid applied = service_applied(s);
+    struct ulid applied = service_applied_version(s);
     struct version_row verdict;
     const struct instance *i;
 
     if (rollback.len)
         ret->failure =
             bytes_str(arena_printf(l->mem, "rolled back: " BYTES_FMT, BYTES_ARG(rollback)));
-    if (rollback.len && version_verdict(l->t->state, &s->id, &applied, &verdict, l->mem))
+    if (rollback.len && version_read_verdict(l->t->state, &s->id, &applied, &verdict, l->mem))
         ret->instance = verdict.instance;
     INSTANCES_FOREACH (i, service_instances(ret->settled && !rollback.len ? NULL : s)) {
         const struct instance_row *reported = instance_decode(i, l->mem);
 
         if (!ulid_equal(&reported->spec, &applied) ||
             reported->restart_stamp != s->row.restart_stamp || i->succeeded ||
-            (!rollback.len && !instance_placed(&l->c->catalog, i)))
+            (!rollback.len && !instance_is_placed(&l->c->catalog, i)))
             continue;
         if (ulid_is_zero(&ret->instance) || reported->ends > ret->exits ||
             has_failed(i, reported)) {
@@ -74,8 +74,8 @@ static void find_failure(const struct listing *l, const struct service *s,
 }
 
 /* Returns why the instance's host refuses to start the current version; empty if it does not. */
-static struct bytes refusal_of(const struct listing *l, const struct service *s,
-                               const struct instance *i)
+static struct bytes find_refusal(const struct listing *l, const struct service *s,
+                                 const struct instance *i)
 {
     struct bytes reason = instance_decode(i, l->mem)->reason;
     struct bytes probe =
@@ -87,13 +87,13 @@ static struct bytes refusal_of(const struct listing *l, const struct service *s,
 }
 
 /* Returns a host that has data of the service and is down, or NULL. */
-static const struct ulid *awaited_host(const struct catalog *c, const struct service *s)
+static const struct ulid *find_down_data_host(const struct catalog *c, const struct service *s)
 {
     struct placement *p;
 
     if (!hold_is_stateful(service_spec(c, s)))
         return NULL;
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         const struct ulid *node = &p->row.node;
 
@@ -109,7 +109,7 @@ static const struct ulid *awaited_host(const struct catalog *c, const struct ser
 static void print_blocker(struct buf *out, const struct listing *l, const struct service *s)
 {
     const struct catalog *c = &l->c->catalog;
-    const struct ulid *down = awaited_host(c, s);
+    const struct ulid *down = find_down_data_host(c, s);
     uint32_t placed = 0;
     struct placement *p;
 
@@ -118,12 +118,12 @@ static void print_blocker(struct buf *out, const struct listing *l, const struct
                    BYTES_ARG(node_name(c, down)));
         return;
     }
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         if (!service_wants_slot(c, s, &p->slot) || ulid_is_zero(&p->row.node))
             continue;
         const struct instance *i = catalog_placed_instance(c, p);
-        struct bytes refusal = i ? refusal_of(l, s, i) : (struct bytes){0};
+        struct bytes refusal = i ? find_refusal(l, s, i) : (struct bytes){0};
 
         if (refusal.len) {
             buf_printf(out, "refused by " BYTES_FMT ": " BYTES_FMT,
@@ -132,7 +132,7 @@ static void print_blocker(struct buf *out, const struct listing *l, const struct
         }
         placed += !(i && i->renews);
     }
-    if (placed < service_wanted(c, s) &&
+    if (placed < service_wanted_count(c, s) &&
         (choice_is_one_per_host(service_spec(c, s)) || !host_fit_exists(c, s, l->tally)))
         host_fit_explain(out, c, s, l->tally);
 }
@@ -141,23 +141,23 @@ static struct bytes find_blocker(const struct listing *l, const struct service *
 {
     struct buf text = {0};
 
-    if (!s->job && service_active(&l->c->catalog, s))
+    if (!s->job && service_is_active(&l->c->catalog, s))
         print_blocker(&text, l, s);
-    struct bytes ret = wire_text_make(l->mem, buf_bytes(&text), STACK_SERVICE_BLOCKED_MAX);
+    struct bytes ret = wire_text_sanitize(l->mem, buf_bytes(&text), STACK_SERVICE_BLOCKED_MAX);
 
     buf_deinit(&text);
     return ret;
 }
 
-static const char *state_of(const struct catalog *c, const struct service *s,
-                            const struct service_spec *spec, const struct progress *p,
-                            const struct stack_service *info)
+static const char *describe_state(const struct catalog *c, const struct service *s,
+                                  const struct service_spec *spec, const struct progress *p,
+                                  const struct stack_service *info)
 {
     if (s->row.desired != DESIRED_RUNNING)
         return s->row.desired == DESIRED_STOPPED ? "stopped" : "removing";
     if (!info->settled && info->failure.len)
         return p->healthy ? "degraded" : "failed";
-    if (!info->settled && !s->job && awaited_host(c, s))
+    if (!info->settled && !s->job && find_down_data_host(c, s))
         return p->healthy ? "degraded" : "down";
     if (!info->settled)
         return p->healthy > p->updated ? "updating" : "starting";
@@ -188,7 +188,7 @@ static void list_hosts(const struct listing *l, const struct service *s, struct 
     }
 }
 
-static const char *range_text(struct arena *mem, unsigned first, unsigned more)
+static const char *format_port_range(struct arena *mem, unsigned first, unsigned more)
 {
     if (!first)
         return "auto";
@@ -224,8 +224,8 @@ static void list_resources(const struct listing *l, const struct service *s,
 
         ports[ret->ports_n++] = bytes_str(arena_printf(
             l->mem, BYTES_FMT "%s%s->%s/%s", BYTES_ARG(p->address), p->address.len ? ":" : "",
-            range_text(l->mem, p->port ? p->port : assigned_port(l, s, p), p->more),
-            range_text(l->mem, p->inside, p->more), port_protocol_name(p->protocol)));
+            format_port_range(l->mem, p->port ? p->port : assigned_port(l, s, p), p->more),
+            format_port_range(l->mem, p->inside, p->more), port_protocol_name(p->protocol)));
     }
     for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
         if (spec->container.mounts[k].kind == MOUNT_KIND_VOLUME)
@@ -248,16 +248,16 @@ static struct stack_service describe_service(const struct listing *l, const stru
                                  .digest = spec->container.digest,
                                  .wanted = p.wanted,
                                  .ready = p.healthy,
-                                 .settled = progress_settled(&l->c->catalog, s, &p)};
+                                 .settled = progress_is_settled(&l->c->catalog, s, &p)};
 
     if (l->detailed && !info.settled) {
         rollout_print_waits(&waits, l->place, l->c, l->t, s, &p);
         info.blocked = find_blocker(l, s);
     }
-    info.waits = wire_text_make(l->mem, buf_bytes(&waits), STACK_SERVICE_WAITS_MAX);
+    info.waits = wire_text_sanitize(l->mem, buf_bytes(&waits), STACK_SERVICE_WAITS_MAX);
     buf_deinit(&waits);
     find_failure(l, s, &info);
-    info.state = bytes_str(state_of(&l->c->catalog, s, spec, &p, &info));
+    info.state = bytes_str(describe_state(&l->c->catalog, s, spec, &p, &info));
     list_hosts(l, s, &info);
     list_resources(l, s, spec, &info);
     return info;
@@ -265,8 +265,8 @@ static struct stack_service describe_service(const struct listing *l, const stru
 
 static struct stack_info describe_stack(const struct listing *l, const struct stack_row *row)
 {
-    struct stack_names names = stack_owned(l->t->state, STACK_SERVICE, row->name, l->mem);
-    struct stack_names volumes = stack_owned(l->t->state, STACK_VOLUME, row->name, l->mem);
+    struct stack_names names = stack_list_owned(l->t->state, STACK_SERVICE, row->name, l->mem);
+    struct stack_names volumes = stack_list_owned(l->t->state, STACK_VOLUME, row->name, l->mem);
     struct stack_service *services = arena_array(l->mem, names.count, sizeof(*services));
     struct stack_info info = {.name = row->name,
                               .id = row->id,
@@ -282,7 +282,7 @@ static struct stack_info describe_stack(const struct listing *l, const struct st
                               .images_n = l->detailed ? row->images_n : 0};
 
     for (uint32_t k = 0; k < names.count && info.services_n < STACK_INFO_SERVICES_MAX_ITEMS; k++) {
-        const struct service *s = catalog_named(&l->c->catalog, names.items[k]);
+        const struct service *s = catalog_find_current(&l->c->catalog, names.items[k]);
         const struct service_spec *spec = s ? service_spec(&l->c->catalog, s) : NULL;
 
         if (spec && bytes_equal(spec->stack.name, row->name))
@@ -300,14 +300,14 @@ void stack_requests_list(const struct place *place, const struct context *c, str
     struct buf out = {0};
 
     if (get_stacks_decode(&request, in->payload, /* mem= */ NULL, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         return;
     }
     struct tally tally = {.mem = &mem};
     struct listing l = {place, c, t, &mem, .detailed = request.stack.len > 0, .tally = &tally};
     struct stack_names names = l.detailed
                                    ? (struct stack_names){&request.stack, 1}
-                                   : stack_owned(t->state, STACK_ITSELF, request.stack, &mem);
+                                   : stack_list_owned(t->state, STACK_ITSELF, request.stack, &mem);
     struct stack_info *stacks = arena_array(&mem, names.count, sizeof(*stacks));
     struct stack_list response = {.stacks = stacks};
     struct stack_row row;
@@ -382,7 +382,7 @@ static void compare_seeds(struct changes *all, const struct container_spec *curr
     if (!next->mounts_n || next->mounts_n != current->mounts_n)
         return;
     struct mount_spec *mounts = arena_array(mem, next->mounts_n, sizeof(*mounts));
-    struct bytes noted = {0};
+    struct bytes last_reported = {0};
 
     for (uint32_t k = 0; k < next->mounts_n; k++) {
         struct mount_spec *m = &mounts[k];
@@ -392,11 +392,11 @@ static void compare_seeds(struct changes *all, const struct container_spec *curr
             bytes_equal(m->seed, current->mounts[k].seed))
             continue;
         m->seed = current->mounts[k].seed;
-        if (!bytes_equal(noted, m->volume))
+        if (!bytes_equal(last_reported, m->volume))
             add_change(all,
                        arena_printf(mem, "files in " BYTES_FMT,
                                     BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
-        noted = m->volume;
+        last_reported = m->volume;
     }
     next->mounts = mounts;
 }
@@ -427,7 +427,7 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
                                      const struct service_spec *spec, const struct bundle *bundle,
                                      struct arena *mem)
 {
-    const struct service *s = catalog_named(&c->catalog, spec->name);
+    const struct service *s = catalog_find_current(&c->catalog, spec->name);
     struct plan_step step = {.service = spec->stack.service, .action = PLAN_ACTION_CREATE};
     struct changes *all = arena_alloc(mem, sizeof(*all));
     struct bundle previous;
@@ -452,9 +452,9 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
     add_dropped_names(all, &current->mesh, &spec->mesh, mem);
     step.changes = all->items;
     step.changes_n = all->count;
-    step.action = all->count          ? PLAN_ACTION_UPDATE
-                  : deploy_revives(s) ? PLAN_ACTION_START
-                                      : PLAN_ACTION_UNCHANGED;
+    step.action = all->count                 ? PLAN_ACTION_UPDATE
+                  : deploy_should_restart(s) ? PLAN_ACTION_START
+                                             : PLAN_ACTION_UNCHANGED;
     return step;
 }
 
@@ -472,8 +472,9 @@ static void send_plan(const struct context *c, struct turn *t, const struct inco
             plan_service(c, t, &d->request.specs[k], &deployment->bundles[k], mem);
     for (uint32_t k = 0; k < d->orphans.count && plan.steps_n < DEPLOY_PLAN_STEPS_MAX_ITEMS; k++)
         steps[plan.steps_n++] = (struct plan_step){
-            .service = service_spec(&c->catalog, catalog_named(&c->catalog, d->orphans.items[k]))
-                           ->stack.service,
+            .service =
+                service_spec(&c->catalog, catalog_find_current(&c->catalog, d->orphans.items[k]))
+                    ->stack.service,
             .action = deployment->remove_orphans ? PLAN_ACTION_REMOVE : PLAN_ACTION_ORPHAN};
     deploy_plan_encode(&out, &plan);
     reply_send(t, in, WIRE_DEPLOY_PLAN, &out);
@@ -489,7 +490,7 @@ void stack_requests_plan(const struct context *c, struct turn *t, const struct i
     struct deploy d;
 
     if (get_plan_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         arena_deinit(&mem);
         return;
     }
@@ -500,7 +501,7 @@ void stack_requests_plan(const struct context *c, struct turn *t, const struct i
     struct ulid *ids = arena_array(&mem, apply.specs_n, sizeof(*ids));
 
     for (uint32_t k = 0; k < apply.specs_n; k++) {
-        const struct service *s = catalog_named(&c->catalog, apply.specs[k].name);
+        const struct service *s = catalog_find_current(&c->catalog, apply.specs[k].name);
 
         ids[k] = s ? s->id : turn_ulid(t);
     }

@@ -58,7 +58,7 @@ static void list_exports(struct telemetry_info *info, const struct exporting *e,
 
         status.at_ms = t->wall_us / KITH_MS;
         if (!ulid_equal(&m->id, &c->self))
-            status = exporting_stored(t->state, &m->id, mem);
+            status = exporting_read_status(t->state, &m->id, mem);
         for (unsigned sink = 0; sink < TELEMETRY_SINKS; sink++) {
             if (sinks & TELEMETRY_SINK_BIT(sink))
                 all[n++] = describe_export(&status, (enum telemetry_sink)sink,
@@ -101,7 +101,7 @@ static bool check_settings(const struct telemetry_settings *s, const struct cont
         const struct pair *header = &s->secret_headers[i];
 
         /* The user may have passed the secret's value instead of its name, so do not echo it. */
-        if (!label_ok(header->value) || !state_get(t->state, TABLE_ID_SECRET, header->value))
+        if (!label_is_valid(header->value) || !state_get(t->state, TABLE_ID_SECRET, header->value))
             buf_printf(why,
                        "the secret for " BYTES_FMT
                        " does not exist: create it with `kith secret set NAME`, and give its name",
@@ -110,13 +110,14 @@ static bool check_settings(const struct telemetry_settings *s, const struct cont
     if (!why->len && !has_ca)
         buf_str(why, "--ca-cert has no certificate in PEM: give the CA's root certificate");
     /* From this feature level on, hosts replicate the rows even if they export nothing themselves. */
-    if (!why->len && members_feature(c->catalog.members) < FEATURE_BRIDGES)
+    if (!why->len && members_feature_level(c->catalog.members) < FEATURE_BRIDGES)
         buf_str(why, "some hosts run a version that cannot store the settings: upgrade them first");
     return !why->len;
 }
 
 /* An existing sink keeps its start time, so that it still receives its backlog. */
-static void stamp_sinks(struct telemetry_settings *s, const struct turn *t, struct arena *mem)
+static void set_sink_start_times(struct telemetry_settings *s, const struct turn *t,
+                                 struct arena *mem)
 {
     struct telemetry_settings before = telemetry_rows_settings(t->state, mem);
     struct sink_start *starts = arena_array(mem, TELEMETRY_SINKS, sizeof(*starts));
@@ -137,7 +138,7 @@ static int store_settings(struct context *c, struct turn *t, struct telemetry_se
     struct bytes key = bytes_str(TELEMETRY_KEY);
     struct buf value = {0};
 
-    stamp_sinks(s, t, mem);
+    set_sink_start_times(s, t, mem);
     if (wire_is_zero(&telemetry_settings_struct, s))
         return state_get(t->state, TABLE_ID_CLUSTER, key)
                    ? context_delete(c, t, TABLE_ID_CLUSTER, key, /* major= */ 0)
@@ -166,14 +167,14 @@ void telemetry_answer_put(struct context *c, struct turn *t, const struct incomi
     struct wire_error err;
 
     if (put_telemetry_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     } else if (!check_settings(&request.settings, c, t, &text)) {
         turn_fail(t, in, FAIL_CODE_REJECTED, "%s", buf_cstr(&text));
     } else if (store_settings(c, t, &request.settings, &mem) != 0) {
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now; try again");
     } else {
         done_encode(&text, &(struct done){.text = bytes_str(result_text(&request.settings))});
-        turn_reply(t, in, WIRE_DONE, buf_bytes(&text), state_unstored(t->state));
+        turn_reply(t, in, WIRE_DONE, buf_bytes(&text), state_unstored_token(t->state));
     }
     buf_deinit(&text);
     arena_deinit(&mem);

@@ -11,37 +11,37 @@
 
 static void describe_slot(struct lines *l, const struct context *c, const struct what_if_slot *slot)
 {
-    const char *number = lines_slot(l, &slot->slot);
+    const char *slot_name = lines_format_slot(l, &slot->slot);
     struct bytes name = slot->service->row.name, from = node_name(&c->catalog, &slot->from);
 
     switch (slot->outcome) {
     case WHAT_IF_MOVES:
-        lines_add(l, BYTES_FMT "/%s of " BYTES_FMT " starts on " BYTES_FMT, BYTES_ARG(name), number,
-                  BYTES_ARG(from), BYTES_ARG(node_name(&c->catalog, &slot->to)));
+        lines_add(l, BYTES_FMT "/%s of " BYTES_FMT " starts on " BYTES_FMT, BYTES_ARG(name),
+                  slot_name, BYTES_ARG(from), BYTES_ARG(node_name(&c->catalog, &slot->to)));
         break;
     case WHAT_IF_WAITS:
         lines_add(l, BYTES_FMT "/%s is down until " BYTES_FMT " is back, which %s", BYTES_ARG(name),
-                  number, BYTES_ARG(from),
+                  slot_name, BYTES_ARG(from),
                   service_spec(&c->catalog, slot->service)->partition == PARTITION_OWNER
                       ? "owns it"
                       : "has its data");
         break;
     case WHAT_IF_NO_HOST:
         lines_add(l, BYTES_FMT "/%s of " BYTES_FMT " is down: no other host can run it",
-                  BYTES_ARG(name), number, BYTES_ARG(from));
+                  BYTES_ARG(name), slot_name, BYTES_ARG(from));
         break;
     case WHAT_IF_NO_QUORUM:
         lines_add(l, BYTES_FMT "/%s of " BYTES_FMT " is down: it is not allowed to start elsewhere",
-                  BYTES_ARG(name), number, BYTES_ARG(from));
+                  BYTES_ARG(name), slot_name, BYTES_ARG(from));
         break;
     case WHAT_IF_DROPPED:
         break; /* a per-host slot needs no replacement */
     }
 }
 
-static void describe_totals(struct lines *l, const char *head, const struct what_if *w)
+static void describe_totals(struct lines *l, const char *prefix, const struct what_if *w)
 {
-    lines_add(l, "%s: %u start elsewhere, %u wait for their data, %u have no other host", head,
+    lines_add(l, "%s: %u start elsewhere, %u wait for their data, %u have no other host", prefix,
               w->outcomes[WHAT_IF_MOVES], w->outcomes[WHAT_IF_WAITS],
               w->outcomes[WHAT_IF_NO_HOST] + w->outcomes[WHAT_IF_NO_QUORUM]);
 }
@@ -58,40 +58,40 @@ static void describe_quorum_loss(struct lines *l, const struct context *c, const
     {
         const struct service_spec *spec = service_spec(&c->catalog, s);
 
-        if (service_active(&c->catalog, s) && spec && spec->partition == PARTITION_QUORUM)
+        if (service_is_active(&c->catalog, s) && spec && spec->partition == PARTITION_QUORUM)
             buf_printf(&names, "%s" BYTES_FMT,
                        names.len ? ", " : "; these would stop: ", BYTES_ARG(s->row.name));
     }
     lines_add(
         l, "no majority would be left, %u of %u votes: keys, locks and jobs would be unavailable%s",
-        w->votes.alive, w->votes.known, buf_cstr(&names));
+        w->votes.alive, w->votes.total, buf_cstr(&names));
     buf_deinit(&names);
 }
 
 /* Lists the effects on dependent services. */
-static void describe_impact(struct lines *l, struct impact *all, const struct what_if *w,
+static void describe_impact(struct lines *l, struct impact *analysis, const struct what_if *w,
                             bool transient)
 {
     struct arena mem = {0};
-    struct impact_list affected = impact_of_hosts(all, w, transient, &mem);
+    struct impact_list affected = impact_of_hosts(analysis, w, transient, &mem);
 
     for (uint32_t k = 0; k < affected.services_n; k++) {
-        const struct impact_info *one = &affected.services[k];
+        const struct impact_info *info = &affected.services[k];
 
-        if (one->through.len)
+        if (info->through.len)
             lines_add(l, "%s" BYTES_FMT " %s%s: " BYTES_FMT, transient ? "until then " : "",
-                      BYTES_ARG(one->service), one->effect == IMPACT_EFFECT_DOWN ? "is " : "",
-                      impact_effect_name(one->effect), BYTES_ARG(one->why));
+                      BYTES_ARG(info->service), info->effect == IMPACT_EFFECT_DOWN ? "is " : "",
+                      impact_effect_name(info->effect), BYTES_ARG(info->why));
     }
     arena_deinit(&mem);
 }
 
 /* Summarizes the impact in one line, so that all hosts fit into the response. */
-static void count_impact(struct lines *l, struct impact *all, const struct what_if *w,
+static void count_impact(struct lines *l, struct impact *analysis, const struct what_if *w,
                          struct bytes host)
 {
     struct arena mem = {0};
-    struct impact_list affected = impact_of_hosts(all, w, /* transient= */ false, &mem);
+    struct impact_list affected = impact_of_hosts(analysis, w, /* transient= */ false, &mem);
     uint32_t stop = 0, degrade = 0;
 
     for (uint32_t k = 0; k < affected.services_n; k++) {
@@ -119,21 +119,21 @@ static void describe_slots(struct lines *l, const struct context *c, const struc
 /* Outages come first, because the response may be truncated. */
 static void describe_loss(struct lines *l, const struct context *c, const struct what_if *w)
 {
-    struct impact *all = impact_new(&c->catalog, &l->mem);
+    struct impact *analysis = impact_new(&c->catalog, &l->mem);
 
     describe_totals(l, "if this were lost", w);
     describe_quorum_loss(l, c, w);
     describe_slots(l, c, w, /* moving= */ false);
-    describe_impact(l, all, w, /* transient= */ false);
+    describe_impact(l, analysis, w, /* transient= */ false);
     describe_slots(l, c, w, /* moving= */ true);
     if (w->outcomes[WHAT_IF_MOVES])
-        describe_impact(l, all, w, /* transient= */ true);
+        describe_impact(l, analysis, w, /* transient= */ true);
 }
 
 static void describe_each_host(struct lines *l, struct place *place, struct context *c,
                                const struct turn *t)
 {
-    struct impact *all = impact_new(&c->catalog, &l->mem);
+    struct impact *analysis = impact_new(&c->catalog, &l->mem);
 
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
@@ -141,11 +141,11 @@ static void describe_each_host(struct lines *l, struct place *place, struct cont
         struct what_if w;
 
         if (node_is_alive(&c->catalog, &m->id)) {
-            what_if_lost(place, c, t, &m->id, 1, &w, &mem);
+            what_if_simulate_loss(place, c, t, &m->id, 1, &w, &mem);
             describe_totals(l, arena_str(&mem, node_name(&c->catalog, &m->id)), &w);
             describe_quorum_loss(l, c, &w);
             describe_slots(l, c, &w, /* moving= */ false);
-            count_impact(l, all, &w, node_name(&c->catalog, &m->id));
+            count_impact(l, analysis, &w, node_name(&c->catalog, &m->id));
         }
         arena_deinit(&mem);
     }
@@ -166,16 +166,16 @@ static void describe_applied_slot(void *arg, struct bytes service, const struct 
                                   struct bytes why)
 {
     struct apply_report *a = arg;
-    const char *number = lines_slot(a->lines, slot);
+    const char *slot_name = lines_format_slot(a->lines, slot);
 
     if (a->pass == PASS_COUNTS)
         a->n[place]++;
     else if (a->pass == PASS_NOWHERE && place == WHAT_IF_NOWHERE)
-        lines_add(a->lines, BYTES_FMT "/%s: " BYTES_FMT, BYTES_ARG(service), number,
+        lines_add(a->lines, BYTES_FMT "/%s: " BYTES_FMT, BYTES_ARG(service), slot_name,
                   BYTES_ARG(why));
     else if (a->pass == PASS_SOMEWHERE && place != WHAT_IF_NOWHERE)
         lines_add(a->lines, BYTES_FMT "/%s %s on " BYTES_FMT "%s" BYTES_FMT, BYTES_ARG(service),
-                  number, place == WHAT_IF_STAYS ? "stays" : "starts",
+                  slot_name, place == WHAT_IF_STAYS ? "stays" : "starts",
                   BYTES_ARG(node_name(&a->context->catalog, host)),
                   place == WHAT_IF_PREEMPTS ? ", preempting instances with a lower priority"
                   : why.len                 ? ", though that host "
@@ -214,7 +214,8 @@ static void what_if_apply(struct place *place, struct context *c, struct turn *t
     if (!can_be_applied(c, t, in, request, &l->mem))
         return;
     for (; a.pass <= PASS_SOMEWHERE; a.pass++) {
-        what_if_applied(place, c, t, request->specs, request->specs_n, describe_applied_slot, &a);
+        what_if_simulate_apply(place, c, t, request->specs, request->specs_n, describe_applied_slot,
+                               &a);
         if (a.pass == PASS_COUNTS)
             lines_add(
                 l, "if this were applied: %u would start, %u stay where they are, %u have no host",
@@ -235,7 +236,7 @@ void what_if_on_request(struct place *place, struct context *c, struct turn *t,
     uint32_t n = 0;
 
     if (get_what_if_decode(&request, in->payload, &l.mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         lines_deinit(&l);
         return;
     }
@@ -245,7 +246,7 @@ void what_if_on_request(struct place *place, struct context *c, struct turn *t,
         return;
     }
     while (n < request.lose_n) {
-        const struct member *m = lines_member(c, t, in, request.lose[n]);
+        const struct member *m = lines_find_member(c, t, in, request.lose[n]);
 
         if (!m) {
             lines_deinit(&l);
@@ -254,11 +255,11 @@ void what_if_on_request(struct place *place, struct context *c, struct turn *t,
         lost[n++] = m->id;
     }
     if (n) {
-        what_if_lost(place, c, t, lost, n, &w, &l.mem);
+        what_if_simulate_loss(place, c, t, lost, n, &w, &l.mem);
         describe_loss(&l, c, &w);
         data_exposure_add(&l, c, t, lost, n);
         lines_send(&l, t, in);
-    } else if (members_alive(c->catalog.members) >= WHAT_IF_HOSTS_LIMIT) {
+    } else if (members_alive_count(c->catalog.members) >= WHAT_IF_HOSTS_LIMIT) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
                   "the cluster has too many hosts to list: specify which hosts would be lost");
     } else {

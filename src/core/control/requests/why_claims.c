@@ -4,14 +4,14 @@
 #include "core/control/network/port_claims.h"
 #include "core/wire/ingress_names.h"
 
-static struct bytes shown_name(const struct authority_subject *who, const struct service *s)
+static struct bytes redact_name(const struct authority_subject *who, const struct service *s)
 {
     return validate_is_allowed(who, ACCESS_RIGHT_SEE, s->row.name) ? s->row.name
                                                                    : bytes_str("another service");
 }
 
-static void why_ports(struct lines *l, const struct catalog *c, const struct authority_subject *who,
-                      const struct service *s)
+static void explain_port_conflicts(struct lines *l, const struct catalog *c,
+                                   const struct authority_subject *who, const struct service *s)
 {
     struct port_claims own = port_claims_published(c, s);
     const struct service *other;
@@ -30,13 +30,13 @@ static void why_ports(struct lines *l, const struct catalog *c, const struct aut
                           "port %u/%s belongs to " BYTES_FMT
                           ", which published it first: choose another port",
                           port_overlap(rival, p), port_protocol_name(p->protocol),
-                          BYTES_ARG(shown_name(who, other)));
+                          BYTES_ARG(redact_name(who, other)));
         }
     }
 }
 
-void why_claims(struct lines *l, const struct catalog *c, const struct authority_subject *who,
-                const struct service *s)
+void why_claims_explain(struct lines *l, const struct catalog *c,
+                        const struct authority_subject *who, const struct service *s)
 {
     const struct service_spec *spec = service_spec(c, s);
 
@@ -48,7 +48,7 @@ void why_claims(struct lines *l, const struct catalog *c, const struct authority
                       "it gets no requests from the ingress%s: " BYTES_FMT " belongs to " BYTES_FMT
                       ", which has the older claim; choose another name or path and apply again",
                       spec->mesh.more_names_n ? " for one name" : "", BYTES_ARG(winner->route.name),
-                      BYTES_ARG(shown_name(who, winner->service)));
+                      BYTES_ARG(redact_name(who, winner->service)));
     }
-    why_ports(l, c, who, s);
+    explain_port_conflicts(l, c, who, s);
 }

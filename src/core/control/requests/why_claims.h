@@ -7,7 +7,7 @@
 #include "core/control/requests/lines.h"
 
 /* Names the winning service only if `who` has permission to see it. `who` may be NULL. */
-void why_claims(struct lines *l, const struct catalog *c, const struct authority_subject *who,
-                const struct service *s);
+void why_claims_explain(struct lines *l, const struct catalog *c,
+                        const struct authority_subject *who, const struct service *s);
 
 #endif

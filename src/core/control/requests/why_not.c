@@ -24,19 +24,19 @@ static void explain_ranking(struct lines *l, struct place *place, const struct c
                             const struct tally *tally, const struct tally_host *h)
 {
     uint32_t fitting;
-    const struct tally_host *best = choice_best(place, c, t, v, tally, &fitting);
+    const struct tally_host *best = choice_find_best(place, c, t, v, tally, &fitting);
 
     if (best == h) {
         lines_add(
             l,
             "it would be chosen now, but running instances are not moved; `kith move " BYTES_FMT
             "/%s " BYTES_FMT "` moves it there",
-            BYTES_ARG(v->service->row.name), lines_slot(l, &v->slot),
+            BYTES_ARG(v->service->row.name), lines_format_slot(l, &v->slot),
             BYTES_ARG(node_name(&c->catalog, &h->node)));
         return;
     }
     lines_add(l, "it is one of %u eligible hosts; another is %s", fitting,
-              best && !tally_order(service_spec(&c->catalog, v->service), best, h)
+              best && !tally_compare_hosts(service_spec(&c->catalog, v->service), best, h)
                   ? "equally good, and wins the random tie-break"
                   : "better");
     if (best && best->preferences > h->preferences)
@@ -46,11 +46,11 @@ static void explain_ranking(struct lines *l, struct place *place, const struct c
         describe_host_load(l, c, v->service, "the best, ", best);
 }
 
-static void explain_affinity(struct lines *l, const struct affinity_exclusion *o)
+static void explain_affinity(struct lines *l, const struct affinity_exclusion *conflict)
 {
     struct buf why = {0};
 
-    colocation_print(&why, o);
+    colocation_print(&why, conflict);
     lines_add(l, "it %s", buf_cstr(&why));
     buf_deinit(&why);
 }
@@ -92,8 +92,8 @@ static void explain_choice(struct lines *l, struct place *place, const struct co
     const struct service_spec *spec = service_spec(&c->catalog, v->service);
     kith_time at_us = KITH_NEVER;
     struct ulid holder;
-    bool bound =
-        hold_bound_host(&c->catalog, &place->lost, t, v->service, v->previous, &holder, &at_us);
+    bool bound = hold_find_bound_host(&c->catalog, &place->lost, t, v->service, v->previous,
+                                      &holder, &at_us);
 
     switch (choice_evaluate(place, c, t, v, h, bound ? &holder : NULL)) {
     case CHOICE_FITS:
@@ -116,7 +116,7 @@ static void explain_choice(struct lines *l, struct place *place, const struct co
                   BYTES_ARG(node_name(&c->catalog, &h->node)));
         break;
     case CHOICE_DATA:
-        if (volumes_anchor(&c->catalog, spec)) {
+        if (volumes_find_anchor(&c->catalog, spec)) {
             lines_add(l,
                       "it mounts a volume that is on " BYTES_FMT "; `kith volume move` moves both",
                       BYTES_ARG(node_name(&c->catalog, &holder)));
@@ -126,11 +126,11 @@ static void explain_choice(struct lines *l, struct place *place, const struct co
             lines_add(l,
                       "slot %s waits for " BYTES_FMT
                       ", which may still run it: with `partition: owner` no other host starts it",
-                      lines_slot(l, &v->slot), BYTES_ARG(node_name(&c->catalog, &holder)));
+                      lines_format_slot(l, &v->slot), BYTES_ARG(node_name(&c->catalog, &holder)));
             break;
         }
         lines_add(l, "slot %s is bound to " BYTES_FMT ", which has its data%s",
-                  lines_slot(l, &v->slot), BYTES_ARG(node_name(&c->catalog, &holder)),
+                  lines_format_slot(l, &v->slot), BYTES_ARG(node_name(&c->catalog, &holder)),
                   v->service->job ? "" : "; `kith move` moves the data too");
         break;
     case CHOICE_TAGS:
@@ -148,27 +148,26 @@ static void explain_choice(struct lines *l, struct place *place, const struct co
             "another instance of the service is there: with `place: {apart: true}` or a fixed port, a host runs only one");
         break;
     case CHOICE_ALREADY_RUNNING:
-        lines_add(l, "an instance of slot %s runs there already", lines_slot(l, &v->slot));
+        lines_add(l, "an instance of slot %s runs there already", lines_format_slot(l, &v->slot));
         break;
     case CHOICE_STALLED:
         lines_add(l, "its disk is not writable (is it full, or does it hang?)");
         break;
     case CHOICE_AVOIDED:
         lines_add(l, "it recently refused slot %s, or the instance failed there: see `kith events`",
-                  lines_slot(l, &v->slot));
+                  lines_format_slot(l, &v->slot));
         break;
     }
 }
 
 /* Picks the host's own slot for a per-host service. Otherwise picks the first slot without an instance, or slot 0. */
-static struct vacancy slot_to_explain(const struct context *c, struct service *s,
-                                      const struct ulid *node)
+static struct vacancy pick_slot(const struct context *c, struct service *s, const struct ulid *node)
 {
     struct vacancy v = {.service = s, .slot = slot_ordinal(0)};
 
-    if (service_every_host(s))
+    if (service_is_per_host(s))
         v.slot = slot_node(node);
-    for (uint32_t k = 0; k < service_wanted(&c->catalog, s) && !service_every_host(s); k++) {
+    for (uint32_t k = 0; k < service_wanted_count(&c->catalog, s) && !service_is_per_host(s); k++) {
         struct slot slot = slot_ordinal(k);
         const struct placement *p = catalog_placement(s, &slot);
 
@@ -181,36 +180,36 @@ static struct vacancy slot_to_explain(const struct context *c, struct service *s
     return v;
 }
 
-static void why_not(struct lines *l, struct place *place, const struct context *c,
-                    const struct turn *t, struct service *s, const struct member *m)
+static void explain_host(struct lines *l, struct place *place, const struct context *c,
+                         const struct turn *t, struct service *s, const struct member *m)
 {
     struct tally tally = {.mem = &l->mem};
-    struct vacancy v = slot_to_explain(c, s, &m->id);
-    kith_time at_us = place->at_us; /* a query must not change the scheduler's deadline */
+    struct vacancy v = pick_slot(c, s, &m->id);
+    kith_time at_us = place->recheck_us; /* a query must not change the scheduler's deadline */
 
-    tally_service(&tally, &c->catalog, s);
+    tally_select_service(&tally, &c->catalog, s);
     const struct tally_host *h = tally_find(&tally, &m->id);
 
     lines_add(l, BYTES_FMT " should have %u instances, and " BYTES_FMT " has %u of them",
-              BYTES_ARG(s->row.name), service_wanted(&c->catalog, s),
+              BYTES_ARG(s->row.name), service_wanted_count(&c->catalog, s),
               BYTES_ARG(node_name(&c->catalog, &m->id)), h ? h->service_count : 0);
-    if (!service_active(&c->catalog, s))
+    if (!service_is_active(&c->catalog, s))
         lines_add(l, "it should not be running now");
     else if (!h)
         lines_add(l, "the host is not alive");
-    else if (service_every_host(s) && h->service_count)
+    else if (service_is_per_host(s) && h->service_count)
         lines_add(l, "it runs once on every host, including that one");
     else
         explain_choice(l, place, c, t, &v, &tally, h);
-    place->at_us = at_us;
+    place->recheck_us = at_us;
 }
 
-static void why_not_remote(struct lines *l, const struct endpoint_set *ep, const struct context *c,
+static void explain_remote(struct lines *l, const struct endpoint_set *ep, const struct context *c,
                            struct turn *t, const struct incoming *in, struct bytes name, size_t at)
 {
     struct bytes bridge = bytes_of(name.data + at + 1, name.len - at - 1);
 
-    if (why_remote(l, ep, c, t, bytes_of(name.data, at), bridge))
+    if (why_remote_explain(l, ep, c, t, bytes_of(name.data, at), bridge))
         lines_send(l, t, in);
     else
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no bridge " BYTES_FMT, BYTES_ARG(bridge));
@@ -224,7 +223,7 @@ void why_not_answer(const struct endpoint_set *ep, struct place *place, struct c
     struct wire_error err;
 
     if (get_why_not_decode(&request, in->payload, &l.mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         lines_deinit(&l);
         return;
     }
@@ -232,18 +231,18 @@ void why_not_answer(const struct endpoint_set *ep, struct place *place, struct c
         request.service.len ? memchr(request.service.data, '@', request.service.len) : NULL;
 
     if (at) {
-        why_not_remote(&l, ep, c, t, in, request.service, (size_t)(at - request.service.data));
+        explain_remote(&l, ep, c, t, in, request.service, (size_t)(at - request.service.data));
         lines_deinit(&l);
         return;
     }
     struct service *s = catalog_find(&c->catalog, request.service);
-    const struct member *m = s ? lines_member(c, t, in, request.node) : NULL;
+    const struct member *m = s ? lines_find_member(c, t, in, request.node) : NULL;
 
     if (!s) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,
                   BYTES_ARG(request.service));
     } else if (m) {
-        why_not(&l, place, c, t, s, m);
+        explain_host(&l, place, c, t, s, m);
         lines_send(&l, t, in);
     }
     lines_deinit(&l);

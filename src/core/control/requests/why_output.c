@@ -11,13 +11,13 @@
 struct source {
     struct ulid instance, node;
     struct bytes node_name;
-    uint64_t number; /* correlation id of the request in flight, or 0 */
+    uint64_t query_id; /* correlation id of the request in flight, or 0 */
 };
 
 struct why_wait {
     struct why_wait *next;
     uint64_t route, correlation;
-    kith_time until_us;
+    kith_time deadline_us;
     struct lines lines;
     struct source sources[WHY_OUTPUT_INSTANCES];
     uint32_t sources_n, pending;
@@ -61,7 +61,7 @@ static void respond_and_free(struct why_wait *w, struct turn *t)
     struct buf out = {0};
 
     for (uint32_t k = 0; k < w->sources_n; k++) {
-        if (w->sources[k].number)
+        if (w->sources[k].query_id)
             add_missing(w, &w->sources[k], "which did not respond in time");
     }
     why_encode(&out, &(struct why){.lines = w->lines.items, .lines_n = w->lines.count});
@@ -80,9 +80,9 @@ static bool is_exec_check(const struct check_spec *check)
 static bool may_have_output(struct control *c, struct turn *t, const struct instance *i,
                             struct arena *mem)
 {
-    const struct catalog *all = &c->context.catalog;
+    const struct catalog *cat = &c->context.catalog;
 
-    if (!i->service || !node_is_alive(all, instance_node(i)))
+    if (!i->service || !node_is_alive(cat, instance_node(i)))
         return false;
     const struct service_spec *spec =
         version_spec(t->state, &i->service->id, instance_spec(i), mem);
@@ -102,8 +102,8 @@ static void request_report(struct control *c, struct turn *t, const struct incom
                                            .payload = buf_bytes(&inner),
                                            .principal_kind = in->who.kind});
     /* Shares the id space of `reads`, which also receive `forwarded` responses. */
-    s->number = ++c->reads.last;
-    post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), s->number);
+    s->query_id = ++c->reads.last_id;
+    post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), s->query_id);
     buf_deinit(&inner);
     buf_deinit(&out);
 }
@@ -111,15 +111,15 @@ static void request_report(struct control *c, struct turn *t, const struct incom
 static void add_source(struct control *c, struct turn *t, const struct incoming *in,
                        struct why_wait *w, const struct instance *i)
 {
-    const struct catalog *all = &c->context.catalog;
+    const struct catalog *cat = &c->context.catalog;
     const struct local *local = local_find(&c->locals, instance_id(i));
-    const struct member *host = members_get(all->members, instance_node(i));
+    const struct member *host = members_get(cat->members, instance_node(i));
     struct bytes uri = host ? member_uri(host, ADDR_ROLE_BULK) : (struct bytes){0};
     struct source *s = &w->sources[w->sources_n++];
 
     *s = (struct source){.instance = *instance_id(i),
                          .node = *instance_node(i),
-                         .node_name = arena_bytes(&w->lines.mem, node_name(all, instance_node(i)))};
+                         .node_name = arena_bytes(&w->lines.mem, node_name(cat, instance_node(i)))};
     if (local) {
         add_output(w, s, check_log_read(&local->results, &w->lines.mem), local->results.count);
     } else if (c->why_waits.count == WHY_OUTPUT_WAITS) {
@@ -134,12 +134,12 @@ static void add_source(struct control *c, struct turn *t, const struct incoming 
 static void add_sources(struct control *c, struct turn *t, const struct incoming *in,
                         struct why_wait *w, const struct service *s)
 {
-    const struct catalog *all = &c->context.catalog;
+    const struct catalog *cat = &c->context.catalog;
     const struct instance *i;
     uint32_t more = 0;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (!instance_placed(all, i) || (instance_healthy(all, i) && !i->young))
+        if (!instance_is_placed(cat, i) || (instance_is_healthy(cat, i) && !i->young))
             continue;
         if (w->sources_n == WHY_OUTPUT_INSTANCES)
             more++;
@@ -164,7 +164,7 @@ void why_output_respond(struct control *c, struct turn *t, const struct incoming
 
     w->route = in->route;
     w->correlation = in->envelope->correlation;
-    w->until_us = t->now_us + WHY_OUTPUT_TIMEOUT;
+    w->deadline_us = t->now_us + WHY_OUTPUT_TIMEOUT;
     for (uint32_t k = 0; k < lines->count; k++)
         lines_add(&w->lines, BYTES_FMT, BYTES_ARG(lines->items[k]));
     if (s)
@@ -194,32 +194,32 @@ static void apply_report(struct why_wait *w, struct source *s, struct bytes payl
         response.kind == WIRE_HEALTH_REPORT &&
         health_report_decode(&report, response.payload, &w->lines.mem, &err) == 0)
         add_output(w, s, report.results, report.results_n);
-    s->number = 0;
+    s->query_id = 0;
     w->pending--;
 }
 
-bool why_output_forwarded(struct why_waits *waits, struct turn *t, const struct incoming *in)
+bool why_output_on_response(struct why_waits *waits, struct turn *t, const struct incoming *in)
 {
     for (struct why_wait *w = waits->first; w; w = w->next) {
         for (struct source *s = w->sources; s < w->sources + w->sources_n; s++) {
-            if (!s->number || s->number != in->envelope->correlation ||
+            if (!s->query_id || s->query_id != in->envelope->correlation ||
                 in->who.kind != PRINCIPAL_KIND_NODE || !ulid_equal(&in->who.id, &s->node))
                 continue;
             apply_report(w, s, in->payload);
-            (void)why_output_settle(waits, t);
+            (void)why_output_reconcile(waits, t);
             return true;
         }
     }
     return false;
 }
 
-kith_time why_output_settle(struct why_waits *waits, struct turn *t)
+kith_time why_output_reconcile(struct why_waits *waits, struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
 
     for (struct why_wait **link = &waits->first, *w; (w = *link) != NULL;) {
-        if (w->pending && t->now_us < w->until_us) {
-            at_us = kith_time_min(at_us, w->until_us);
+        if (w->pending && t->now_us < w->deadline_us) {
+            at_us = kith_time_min(at_us, w->deadline_us);
             link = &w->next;
         } else {
             *link = w->next;

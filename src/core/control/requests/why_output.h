@@ -29,8 +29,8 @@ void why_output_respond(struct control *c, struct turn *t, const struct incoming
                         const struct lines *lines, const struct service *s,
                         const struct instance *instance);
 /* Handles a `forwarded` response. Returns false if it belongs to another module. */
-bool why_output_forwarded(struct why_waits *waits, struct turn *t, const struct incoming *in);
+bool why_output_on_response(struct why_waits *waits, struct turn *t, const struct incoming *in);
 /* Responds to the requests that are complete or have timed out. Returns the next deadline. */
-kith_time why_output_settle(struct why_waits *waits, struct turn *t);
+kith_time why_output_reconcile(struct why_waits *waits, struct turn *t);
 
 #endif

@@ -8,7 +8,7 @@
 #include "core/control/federation/residency.h"
 
 /* Names the residency rule that blocks the export, and the remote cluster's location. */
-static void explain_residency(struct lines *l, const struct exports_why *why,
+static void explain_residency(struct lines *l, const struct export_record *why,
                               const struct bridge *b)
 {
     if (b->row.place.len)
@@ -33,12 +33,12 @@ static bool has_allow_list(const struct context *c, struct bytes service)
 }
 
 static void explain_exported(struct lines *l, const struct context *c, const struct turn *t,
-                             struct bytes service, const struct exports_why *why,
+                             struct bytes service, const struct export_record *why,
                              const struct bridge *b)
 {
     if (!why->endpoints_n)
         lines_add(l, "none of its endpoints is healthy and has an exported port");
-    else if (!bridge_state_any(t, c->catalog.members, b->name))
+    else if (!bridge_state_is_up(t, c->catalog.members, b->name))
         lines_add(l,
                   "%u of its endpoints are exported, but " BYTES_FMT
                   " is not connected: that cluster uses the last state it received",
@@ -49,7 +49,8 @@ static void explain_exported(struct lines *l, const struct context *c, const str
             BYTES_FMT
             " receives %u of its endpoints, but its calls through gateways are refused: `allow:` admits only services of this cluster",
             BYTES_ARG(b->name), why->endpoints_n);
-    else if (!bridge_may(&c->rolebook, b->name, ACCESS_RIGHT_WRITE, OBJECT_KIND_SERVICE, service))
+    else if (!bridge_role_allows(&c->rolebook, b->name, ACCESS_RIGHT_WRITE, OBJECT_KIND_SERVICE,
+                                 service))
         lines_add(
             l,
             BYTES_FMT
@@ -60,8 +61,8 @@ static void explain_exported(struct lines *l, const struct context *c, const str
                   BYTES_ARG(b->name), why->endpoints_n);
 }
 
-bool why_remote(struct lines *l, const struct endpoint_set *ep, const struct context *c,
-                const struct turn *t, struct bytes service, struct bytes bridge)
+bool why_remote_explain(struct lines *l, const struct endpoint_set *ep, const struct context *c,
+                        const struct turn *t, struct bytes service, struct bytes bridge)
 {
     struct residency_row rules;
     struct lookup_service s;
@@ -70,7 +71,7 @@ bool why_remote(struct lines *l, const struct endpoint_set *ep, const struct con
     if (!bridge_rows_find(t, bridge, &b, &l->mem))
         return false;
     residency_read(t, &rules, &l->mem);
-    struct exports_why why = exports_explain(ep, c, &b, &rules, service, &l->mem);
+    struct export_record why = exports_explain(ep, c, &b, &rules, service, &l->mem);
 
     if (!lookups_find(ep, c, service, &s, &l->mem))
         lines_add(l, "there is no service " BYTES_FMT " here", BYTES_ARG(service));
@@ -81,7 +82,8 @@ bool why_remote(struct lines *l, const struct endpoint_set *ep, const struct con
                   "it is not exported to " BYTES_FMT ": add `export: " BYTES_FMT
                   "` to its file, or name it with --export when you create the bridge",
                   BYTES_ARG(bridge), BYTES_ARG(bridge));
-    else if (!bridge_may(&c->rolebook, bridge, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, service))
+    else if (!bridge_role_allows(&c->rolebook, bridge, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE,
+                                 service))
         lines_add(l,
                   "it is exported, but the role " ROLEBOOK_BRIDGE BYTES_FMT
                   " lacks see on service:" BYTES_FMT,

@@ -7,7 +7,7 @@
 struct endpoint_set;
 
 /* `bridge` names the link to the other cluster. Returns false if there is no such bridge. */
-bool why_remote(struct lines *l, const struct endpoint_set *ep, const struct context *c,
-                const struct turn *t, struct bytes service, struct bytes bridge);
+bool why_remote_explain(struct lines *l, const struct endpoint_set *ep, const struct context *c,
+                        const struct turn *t, struct bytes service, struct bytes bridge);
 
 #endif

@@ -18,9 +18,10 @@ void demand_deinit(struct demand *d)
 
 const struct scale_spec *demand_scale_spec(const struct catalog *c, const struct service *s)
 {
-    const struct service_spec *spec = s->scaled && service_active(c, s) ? service_spec(c, s) : NULL;
+    const struct service_spec *spec =
+        s->autoscaled && service_is_active(c, s) ? service_spec(c, s) : NULL;
 
-    return spec && !service_every_host(s) ? &spec->scale : NULL;
+    return spec && !service_is_per_host(s) ? &spec->scale : NULL;
 }
 
 /* ---- stored reports ---- */
@@ -38,19 +39,19 @@ static void store_entry(struct demand *d, const struct demand_entry *entry)
         d->capacity = d->capacity * 2 + 16;
         d->items = mem_grow(d->items, d->capacity, sizeof(*d->items));
     }
-    kith_time worked_us = i < d->count ? d->items[i].last_load_us : 0;
+    kith_time last_load_us = i < d->count ? d->items[i].last_load_us : 0;
 
     d->count += i == d->count;
     d->items[i] = *entry;
-    d->items[i].last_load_us = entry->busy ? entry->at_us : worked_us;
+    d->items[i].last_load_us = entry->busy ? entry->reported_us : last_load_us;
 }
 
-static void drop_old(struct demand *d, kith_time now_us)
+static void drop_expired(struct demand *d, kith_time now_us)
 {
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < d->count; i++) {
-        if (now_us - d->items[i].at_us < DEMAND_TTL)
+        if (now_us - d->items[i].reported_us < DEMAND_TTL)
             d->items[kept++] = d->items[i];
     }
     d->count = kept;
@@ -67,7 +68,7 @@ bool demand_total(const struct demand *d, const struct ulid *service, kith_time 
         const struct demand_entry *entry = &d->items[i];
 
         if (entry->outbound_only || entry->unmeasured || !ulid_equal(&entry->service, service) ||
-            now_us - entry->at_us >= DEMAND_TTL)
+            now_us - entry->reported_us >= DEMAND_TTL)
             continue;
         known = true;
         work_add(&sum, entry->busy, entry->ceiling);
@@ -77,7 +78,7 @@ bool demand_total(const struct demand *d, const struct ulid *service, kith_time 
     return known;
 }
 
-struct instance_size demand_needs(const struct demand *d, const struct ulid *service)
+struct instance_size demand_max_needs(const struct demand *d, const struct ulid *service)
 {
     struct instance_size ret = {0};
 
@@ -93,8 +94,8 @@ struct instance_size demand_needs(const struct demand *d, const struct ulid *ser
     return ret;
 }
 
-static const struct demand_entry *entry_of(const struct demand *d, const struct ulid *service,
-                                           const struct ulid *node)
+static const struct demand_entry *find_entry(const struct demand *d, const struct ulid *service,
+                                             const struct ulid *node)
 {
     for (uint32_t i = 0; i < d->count; i++) {
         if (ulid_equal(&d->items[i].service, service) && ulid_equal(&d->items[i].node, node))
@@ -106,7 +107,7 @@ static const struct demand_entry *entry_of(const struct demand *d, const struct 
 kith_time demand_idle_since(const struct demand *d, const struct ulid *service,
                             const struct ulid *self, kith_time now_us)
 {
-    const struct demand_entry *own = entry_of(d, service, self);
+    const struct demand_entry *own = find_entry(d, service, self);
 
     return own && own->idle_since_us != KITH_NEVER ? own->idle_since_us : now_us;
 }
@@ -115,7 +116,7 @@ kith_time demand_idle_since(const struct demand *d, const struct ulid *service,
  * begun to receive them, as after a restart, adopts the other hosts' idle time until it sees load itself. */
 static void update_idle_since(const struct demand *d, struct demand_entry *own, kith_time now_us)
 {
-    const struct demand_entry *before = entry_of(d, &own->service, &own->node);
+    const struct demand_entry *before = find_entry(d, &own->service, &own->node);
     bool was_receiving = before && !before->outbound_only;
 
     own->seen_load = was_receiving && before->seen_load;
@@ -159,7 +160,7 @@ static bool measure_service(const struct context *c, const struct facts *facts,
     bool seen = work_measure(spec, facts->measured, facts->measured_n, &ret->busy, &ret->slow);
 
     if (resizing_is_enabled(&spec->scale))
-        ret->needs = work_needs(spec, facts->measured, facts->measured_n);
+        ret->needs = work_max_needs(spec, facts->measured, facts->measured_n);
     const struct mesh_info *info =
         spec->scale.by == SCALE_BY_CPU ? NULL : find_in_mesh(mesh, spec->name);
 
@@ -175,8 +176,8 @@ static bool measure_service(const struct context *c, const struct facts *facts,
 
 /* ---- reporting to the coordinator ---- */
 
-static void send_to(const struct context *c, struct turn *t, const struct ulid *to,
-                    const struct demand_entry *entry)
+static void send_report(const struct context *c, struct turn *t, const struct ulid *to,
+                        const struct demand_entry *entry)
 {
     bool has_idle_time = !entry->outbound_only && entry->idle_since_us < t->now_us;
     const struct member *m = members_get(c->catalog.members, to);
@@ -203,17 +204,17 @@ static void publish_report(struct demand *d, const struct context *c, struct tur
 {
     struct ulid first, next;
 
-    if (!place_coordinator(&c->catalog, &entry->service, &first))
+    if (!coordinator_find(&c->catalog, &entry->service, &first))
         return;
-    bool has_successor = place_next_coordinator(&c->catalog, &entry->service, &first, 1, &next);
+    bool has_successor = coordinator_find_next(&c->catalog, &entry->service, &first, 1, &next);
 
     entry->outbound_only =
         !ulid_equal(&first, &c->self) && !(has_successor && ulid_equal(&next, &c->self));
     store_entry(d, entry);
     if (!ulid_equal(&first, &c->self))
-        send_to(c, t, &first, entry);
+        send_report(c, t, &first, entry);
     if (has_successor && !ulid_equal(&next, &c->self))
-        send_to(c, t, &next, entry);
+        send_report(c, t, &next, entry);
 }
 
 /* Whether this host holds an unexpired measurement of the service, even one of zero load. */
@@ -230,12 +231,12 @@ void demand_measure(struct demand *d, struct context *c, const struct facts *fac
 {
     const struct service *s;
 
-    drop_old(d, t->now_us);
-    if (!c->catalog.scaled)
+    drop_expired(d, t->now_us);
+    if (!c->catalog.autoscaled_n)
         return;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        struct demand_entry own = {.service = s->id, .node = c->self, .at_us = t->now_us};
+        struct demand_entry own = {.service = s->id, .node = c->self, .reported_us = t->now_us};
 
         const struct scale_spec *spec = demand_scale_spec(&c->catalog, s);
 
@@ -254,16 +255,16 @@ void demand_report_spikes(struct demand *d, struct context *c, const struct fact
 {
     const struct service *s;
 
-    if (!c->catalog.scaled)
+    if (!c->catalog.autoscaled_n)
         return;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        struct demand_entry own = {.service = s->id, .node = c->self, .at_us = t->now_us};
+        struct demand_entry own = {.service = s->id, .node = c->self, .reported_us = t->now_us};
         const struct scale_spec *spec = demand_scale_spec(&c->catalog, s);
 
         if (!spec || spec->by == SCALE_BY_CPU || !measure_service(c, facts, mesh, s, &own))
             continue;
-        const struct demand_entry *last = entry_of(d, &s->id, &c->self);
+        const struct demand_entry *last = find_entry(d, &s->id, &c->self);
         uint64_t before = last ? last->busy : 0;
 
         if (own.busy <= before + before / 4 + ONE_INSTANCE / 2 && (!own.busy || before))
@@ -291,6 +292,6 @@ void demand_receive(struct demand *d, const struct turn *t, const struct incomin
                            .idle_since_us = message.quiet_ms
                                                 ? t->now_us - (kith_time)message.quiet_ms * KITH_MS
                                                 : KITH_NEVER,
-                           .at_us = t->now_us});
+                           .reported_us = t->now_us});
     arena_deinit(&mem);
 }

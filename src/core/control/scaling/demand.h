@@ -29,7 +29,7 @@ struct demand_entry {
     kith_time
         idle_since_us; /* start of the idle period according to that host; KITH_NEVER if unknown */
     struct instance_size needs; /* the largest needs of any instance on that host */
-    kith_time at_us;
+    kith_time reported_us;
 };
 
 struct demand { /* zero-initialize for an empty set */
@@ -56,7 +56,7 @@ kith_time demand_idle_since(const struct demand *d, const struct ulid *service,
                             const struct ulid *self, kith_time now_us);
 
 /* The largest resource needs of any instance of the service. */
-struct instance_size demand_needs(const struct demand *d, const struct ulid *service);
+struct instance_size demand_max_needs(const struct demand *d, const struct ulid *service);
 
 /* Sums the unexpired reports. *ret_slow is set if any reports a missed latency objective. Returns false if there are
  * none. */

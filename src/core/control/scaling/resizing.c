@@ -25,8 +25,8 @@ static uint64_t choose_amount(uint64_t current, uint64_t needs, uint64_t min, ui
     return out_of_bounds || delta * 100 > current * MIN_CHANGE_PERCENT ? to : current;
 }
 
-bool resizing_wanted(const struct service_spec *spec, const struct instance_size *needs,
-                     struct instance_size *ret)
+bool resizing_recommend(const struct service_spec *spec, const struct instance_size *needs,
+                        struct instance_size *ret)
 {
     const struct resources *current = &spec->resources;
     const struct scale_spec *bounds = &spec->scale;

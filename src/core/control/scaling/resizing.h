@@ -18,7 +18,7 @@ struct instance_size { /* 0 means unknown */
 bool resizing_is_enabled(const struct scale_spec *scale);
 
 /* Stores the recommended size in *ret, with unchanged values copied from `spec`. Returns false if nothing changes. */
-bool resizing_wanted(const struct service_spec *spec, const struct instance_size *needs,
-                     struct instance_size *ret);
+bool resizing_recommend(const struct service_spec *spec, const struct instance_size *needs,
+                        struct instance_size *ret);
 
 #endif

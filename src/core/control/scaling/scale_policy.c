@@ -18,20 +18,21 @@ static void scale_gaps_add(struct scale_gaps *g, kith_time gap_us, bool strict)
         return;
     for (unsigned i = 0; i < SCALE_GAPS_CANDIDATES; i++) {
         kith_time idle_us = kith_time_min(gap_us, idle_timeouts[i]);
-        kith_time cold_us =
-            gap_us > idle_timeouts[i] ? SCALE_GAPS_COLD * (strict ? STRICT_COLD_FACTOR : 1) : 0;
+        kith_time cold_us = gap_us > idle_timeouts[i]
+                                ? SCALE_COLD_START_COST * (strict ? STRICT_COLD_FACTOR : 1)
+                                : 0;
 
         g->cost_ms[i] += (idle_us + cold_us) / KITH_MS - g->cost_ms[i] / GAP_DECAY;
     }
     g->count++;
 }
 
-kith_time scale_gaps_idle(const struct scale_gaps *g)
+kith_time scale_pick_idle_timeout(const struct scale_gaps *g)
 {
     unsigned best = 0;
 
-    if (g->count < SCALE_GAPS_KNOWN)
-        return SCALE_GAPS_FIRST;
+    if (g->count < SCALE_GAPS_REQUIRED)
+        return SCALE_IDLE_DEFAULT;
     for (unsigned i = 1; i < SCALE_GAPS_CANDIDATES; i++)
         best = g->cost_ms[i] < g->cost_ms[best] ? i : best;
     return idle_timeouts[best];
@@ -47,7 +48,7 @@ kith_time scale_gaps_idle(const struct scale_gaps *g)
     100u /* Forecasts below this are noise: even an idle service gets a small one. */
 #define OBSERVATION_GAP_MAX KITH_MIN
 
-uint32_t scale_wanted(uint64_t load, bool strict)
+uint32_t scale_count_for_load(uint64_t load, bool strict)
 {
     uint64_t bounded = load < LOAD_CEILING ? load : LOAD_CEILING;
     uint64_t headroom = isqrt(bounded * ONE_INSTANCE);
@@ -58,69 +59,69 @@ uint32_t scale_wanted(uint64_t load, bool strict)
 
 /* ---- smoothing ---- */
 
-static uint64_t smooth_load(struct scale_history *p, uint64_t now, uint32_t current,
+static uint64_t smooth_load(struct scale_history *past, uint64_t load, uint32_t current,
                             kith_time now_us)
 {
-    kith_time elapsed_us = p->mean_us ? now_us - p->mean_us : KITH_MIN;
-    int64_t value = (int64_t)(now < LOAD_CEILING ? now : LOAD_CEILING);
+    kith_time elapsed_us = past->mean_updated_us ? now_us - past->mean_updated_us : KITH_MIN;
+    int64_t value = (int64_t)(load < LOAD_CEILING ? load : LOAD_CEILING);
 
     int64_t step =
-        (value - p->mean) * (elapsed_us < KITH_MIN ? elapsed_us / KITH_MS : 60000) / 60000;
+        (value - past->mean) * (elapsed_us < KITH_MIN ? elapsed_us / KITH_MS : 60000) / 60000;
 
     /* Converge despite integer rounding. */
-    p->mean += step ? step : (value > p->mean) - (value < p->mean);
-    p->mean_us = now_us;
-    return (uint64_t)(now * 10 >= (uint64_t)current * ONE_INSTANCE * 9 && value > p->mean
+    past->mean += step ? step : (value > past->mean) - (value < past->mean);
+    past->mean_updated_us = now_us;
+    return (uint64_t)(load * 10 >= (uint64_t)current * ONE_INSTANCE * 9 && value > past->mean
                           ? value
-                          : p->mean);
+                          : past->mean);
 }
 
 /* ---- history ---- */
 
-static void record_wanted(struct scale_history *p, uint32_t wanted, kith_time now_us)
+static void record_wanted(struct scale_history *past, uint32_t wanted, kith_time now_us)
 {
     int64_t minute = now_us / KITH_MIN + 1;
 
-    if (!p->minute) {
-        p->observed_since_us = p->refilled_us = now_us;
-        p->tokens = (uint64_t)SCALE_REVERSALS_BURST * ONE_TOKEN;
-        p->minute = minute;
+    if (!past->minute) {
+        past->observed_since_us = past->refilled_us = now_us;
+        past->tokens = (uint64_t)SCALE_REVERSALS_BURST * ONE_TOKEN;
+        past->minute = minute;
     }
-    for (; p->minute < minute && minute - p->minute <= SCALE_MINUTES; p->minute++)
-        p->wanted[(p->minute + 1) % SCALE_MINUTES] = 0;
-    if (p->minute < minute) {
+    for (; past->minute < minute && minute - past->minute <= SCALE_MINUTES; past->minute++)
+        past->wanted[(past->minute + 1) % SCALE_MINUTES] = 0;
+    if (past->minute < minute) {
         for (unsigned i = 0; i < SCALE_MINUTES; i++)
-            p->wanted[i] = 0;
-        p->minute = minute;
+            past->wanted[i] = 0;
+        past->minute = minute;
     }
-    uint32_t *now = &p->wanted[minute % SCALE_MINUTES];
+    uint32_t *entry = &past->wanted[minute % SCALE_MINUTES];
 
-    *now = wanted > *now ? wanted : *now;
+    *entry = wanted > *entry ? wanted : *entry;
 }
 
-static uint32_t highest_wanted(const struct scale_history *p, kith_time window_us)
+static uint32_t highest_wanted(const struct scale_history *past, kith_time window_us)
 {
     uint32_t ret = 0;
 
     for (int64_t i = 0; i <= window_us / KITH_MIN && i < SCALE_MINUTES; i++) {
-        uint32_t one = p->wanted[(p->minute + SCALE_MINUTES - i) % SCALE_MINUTES];
+        uint32_t one = past->wanted[(past->minute + SCALE_MINUTES - i) % SCALE_MINUTES];
 
         ret = one > ret ? one : ret;
     }
     return ret;
 }
 
-static void refill_tokens(struct scale_history *p, kith_time now_us)
+static void refill_tokens(struct scale_history *past, kith_time now_us)
 {
     uint64_t more =
-        (uint64_t)(now_us - p->refilled_us) * SCALE_REVERSALS_PER_DAY / (DAY / ONE_TOKEN);
+        (uint64_t)(now_us - past->refilled_us) * SCALE_REVERSALS_PER_DAY / (DAY / ONE_TOKEN);
 
     if (!more)
         return;
-    p->refilled_us = now_us;
-    p->tokens += more;
-    if (p->tokens > (uint64_t)SCALE_REVERSALS_BURST * ONE_TOKEN)
-        p->tokens = (uint64_t)SCALE_REVERSALS_BURST * ONE_TOKEN;
+    past->refilled_us = now_us;
+    past->tokens += more;
+    if (past->tokens > (uint64_t)SCALE_REVERSALS_BURST * ONE_TOKEN)
+        past->tokens = (uint64_t)SCALE_REVERSALS_BURST * ONE_TOKEN;
 }
 
 /* ---- deciding ---- */
@@ -136,41 +137,41 @@ static uint32_t max_count(uint32_t a, uint32_t b)
 }
 
 /* Tracks the current idle period, and records the gaps between calls. */
-static void track_idle_time(struct scale_history *p, const struct scale_spec *spec, uint64_t load,
-                            kith_time now_us)
+static void track_idle_time(struct scale_history *past, const struct scale_spec *spec,
+                            uint64_t load, kith_time now_us)
 {
     /* After a gap in the observations, restart the window: the desired counts during the gap are unknown. */
-    if (p->mean_us && now_us - p->mean_us > OBSERVATION_GAP_MAX)
-        p->observed_since_us = now_us;
-    if (load && p->seen_load)
-        scale_gaps_add(&p->gaps, now_us - p->busy_us, spec->strict);
-    if (load || !p->busy_us)
-        p->busy_us = now_us;
-    p->seen_load = p->seen_load || load;
+    if (past->mean_updated_us && now_us - past->mean_updated_us > OBSERVATION_GAP_MAX)
+        past->observed_since_us = now_us;
+    if (load && past->seen_load)
+        scale_gaps_add(&past->gaps, now_us - past->last_load_us, spec->strict);
+    if (load || !past->last_load_us)
+        past->last_load_us = now_us;
+    past->seen_load = past->seen_load || load;
 }
 
-static void scale_to_zero(struct scale_history *p, struct scale_decision *ret)
+static void scale_to_zero(struct scale_history *past, struct scale_decision *ret)
 {
-    p->grew = false;
-    p->mean = 0; /* or the remaining average would start an instance again */
+    past->grew = false;
+    past->mean = 0; /* or the remaining average would start an instance again */
     ret->count = 0;
     ret->why = SCALE_TO_ZERO;
 }
 
 /* Requires a full window of observations, since the earlier demand may have been higher. */
-static void try_scale_down(struct scale_history *p, const struct scale_spec *spec, uint32_t current,
-                           kith_time now_us, struct scale_decision *ret)
+static void try_scale_down(struct scale_history *past, const struct scale_spec *spec,
+                           uint32_t current, kith_time now_us, struct scale_decision *ret)
 {
-    uint32_t to = clamp_count(spec, max_count(1, highest_wanted(p, SCALE_DOWN_WINDOW)));
+    uint32_t to = clamp_count(spec, max_count(1, highest_wanted(past, SCALE_DOWN_WINDOW)));
 
-    if (now_us - p->observed_since_us < SCALE_DOWN_WINDOW || to >= current ||
+    if (now_us - past->observed_since_us < SCALE_DOWN_WINDOW || to >= current ||
         current - to < max_count(1, current / 10))
         return;
-    ret->why = SCALE_HELD;
-    if (p->grew && p->tokens < ONE_TOKEN)
+    ret->why = SCALE_RATE_LIMITED;
+    if (past->grew && past->tokens < ONE_TOKEN)
         return;
-    p->tokens -= p->grew ? ONE_TOKEN : 0;
-    p->grew = false;
+    past->tokens -= past->grew ? ONE_TOKEN : 0;
+    past->grew = false;
     ret->count = to;
     ret->why = SCALE_SHRINKS;
 }
@@ -181,24 +182,25 @@ struct scale_decision scale_decide(struct scale_history *past, const struct scal
 {
     track_idle_time(past, spec, load->now, now_us);
     uint64_t work = smooth_load(past, load->now, current, now_us);
-    bool called = load->now || load->expected >= FORECAST_NOISE;
-    uint64_t peak = called && work < load->expected ? load->expected : work;
+    bool has_load = load->now || load->expected >= FORECAST_NOISE;
+    uint64_t peak = has_load && work < load->expected ? load->expected : work;
     struct scale_decision ret = {
-        .count = current, .wanted = scale_wanted(peak, spec->strict), .work = work};
-    bool slow = load->slow && current &&
-                (!past->slow_us || now_us - past->slow_us >= SCALE_LATENCY_COOLDOWN);
+        .count = current, .wanted = scale_count_for_load(peak, spec->strict), .work = work};
+    bool slow =
+        load->slow && current &&
+        (!past->latency_step_us || now_us - past->latency_step_us >= SCALE_LATENCY_COOLDOWN);
 
     if (slow && ret.wanted <= current) { /* grow by 50 % */
         ret.wanted = current + max_count(1, current / 2);
         ret.why = SCALE_GROWS_LATENCY;
-        past->slow_us = now_us;
+        past->latency_step_us = now_us;
     }
     record_wanted(past, ret.wanted, now_us);
     refill_tokens(past, now_us);
     uint32_t to = clamp_count(spec, ret.wanted);
 
-    if (!spec->min && !called && current &&
-        now_us - past->busy_us >= scale_gaps_idle(&past->gaps)) {
+    if (!spec->min && !has_load && current &&
+        now_us - past->last_load_us >= scale_pick_idle_timeout(&past->gaps)) {
         scale_to_zero(past, &ret);
         return ret;
     }
@@ -215,6 +217,6 @@ struct scale_decision scale_decide(struct scale_history *past, const struct scal
 
 void scale_backdate_idle(struct scale_history *past, kith_time since_us)
 {
-    if (past->busy_us && !past->seen_load && since_us < past->busy_us)
-        past->busy_us = since_us;
+    if (past->last_load_us && !past->seen_load && since_us < past->last_load_us)
+        past->last_load_us = since_us;
 }

@@ -12,7 +12,8 @@
  * count of the last SCALE_DOWN_WINDOW, if that saves at least 10 %.
  *
  * A token bucket limits reversals from growing to shrinking to SCALE_REVERSALS_PER_DAY. Beyond that the service stays
- * large, which trades cost for stability. Scaling to zero, after scale_gaps_idle() without a call, is not a reversal.
+ * large, which trades cost for stability. Scaling to zero, after scale_pick_idle_timeout() without a call, is not a
+ * reversal.
  */
 #include "core/wire/gen/service.h"
 #include "lib/base/time.h"
@@ -24,15 +25,15 @@
 
 /*
  * Chooses the idle timeout of a service, by what each candidate would have cost in the past gaps between calls. An idle
- * instance costs its idle time. A cold start costs SCALE_GAPS_COLD, or six times that with scale_spec.strict. The
- * timeout with the lowest total wins; older gaps have less weight. Until SCALE_GAPS_KNOWN gaps are known, the timeout
- * is SCALE_GAPS_FIRST.
+ * instance costs its idle time. A cold start costs SCALE_COLD_START_COST, or six times that with scale_spec.strict. The
+ * timeout with the lowest total wins; older gaps have less weight. Until SCALE_GAPS_REQUIRED gaps are known, the
+ * timeout is SCALE_IDLE_DEFAULT.
  */
 
-#define SCALE_GAPS_FIRST      (10 * KITH_MIN)
-#define SCALE_GAPS_COLD       (10 * KITH_MIN)
+#define SCALE_IDLE_DEFAULT    (10 * KITH_MIN)
+#define SCALE_COLD_START_COST (10 * KITH_MIN)
 #define SCALE_GAPS_SHORTEST   (1 * KITH_MIN) /* shorter gaps cost the same with every timeout */
-#define SCALE_GAPS_KNOWN      10u
+#define SCALE_GAPS_REQUIRED   10u
 #define SCALE_GAPS_CANDIDATES 13u
 
 struct scale_gaps { /* valid when zeroed */
@@ -41,7 +42,7 @@ struct scale_gaps { /* valid when zeroed */
 };
 
 /* Returns KITH_NEVER if the service should never scale to zero. */
-kith_time scale_gaps_idle(const struct scale_gaps *g);
+kith_time scale_pick_idle_timeout(const struct scale_gaps *g);
 
 /* ---- the number of instances ---- */
 
@@ -63,13 +64,13 @@ struct scale_history {              /* valid when zeroed */
     uint32_t wanted[SCALE_MINUTES]; /* ring of the highest desired count per minute */
     int64_t minute;                 /* the ring's newest minute; 0 if empty */
     kith_time observed_since_us;
-    kith_time mean_us;     /* last update of `mean` */
-    int64_t mean;          /* exponential moving average of the load */
-    kith_time refilled_us; /* last refill of `tokens` */
-    uint64_t tokens;       /* remaining reversals, in millionths */
-    kith_time slow_us;     /* the last latency-driven step */
+    kith_time mean_updated_us; /* last update of `mean` */
+    int64_t mean;              /* exponential moving average of the load */
+    kith_time refilled_us;     /* last refill of `tokens` */
+    uint64_t tokens;           /* remaining reversals, in millionths */
+    kith_time latency_step_us; /* the last latency-driven step */
     /* When load was last seen; before `seen_load`, the earliest known idle time. */
-    kith_time busy_us;
+    kith_time last_load_us;
     bool seen_load;
     struct scale_gaps gaps;
     bool grew; /* the last change was up, so shrinking is a reversal */
@@ -81,7 +82,7 @@ enum scale_why {
     SCALE_GROWS_LATENCY, /* because of latency */
     SCALE_SHRINKS,
     SCALE_TO_ZERO,
-    SCALE_HELD, /* would shrink, but no reversal token is left */
+    SCALE_RATE_LIMITED, /* would shrink, but no reversal token is left */
 };
 
 struct scale_decision {
@@ -101,6 +102,6 @@ struct scale_decision scale_decide(struct scale_history *past, const struct scal
 void scale_backdate_idle(struct scale_history *past, kith_time since_us);
 
 /* The number of instances for `load`, including headroom. `strict` adds more headroom. */
-uint32_t scale_wanted(uint64_t load, bool strict);
+uint32_t scale_count_for_load(uint64_t load, bool strict);
 
 #endif

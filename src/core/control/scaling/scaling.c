@@ -18,7 +18,7 @@ void scaling_deinit(struct scaling *s)
     *s = (struct scaling){0};
 }
 
-const struct scaled_service *scaling_of(const struct scaling *s, const struct ulid *service)
+const struct scaled_service *scaling_find(const struct scaling *s, const struct ulid *service)
 {
     for (uint32_t i = 0; i < s->count; i++) {
         if (ulid_equal(&s->items[i].service, service))
@@ -29,26 +29,26 @@ const struct scaled_service *scaling_of(const struct scaling *s, const struct ul
 
 /* ---- metrics ---- */
 
-uint32_t scaling_metrics(const struct scaling *s, const struct context *c, kith_time now_us,
-                         struct metric_value *ret, struct arena *mem)
+uint32_t scaling_collect_metrics(const struct scaling *s, const struct context *c, kith_time now_us,
+                                 struct metric_value *ret, struct arena *mem)
 {
-    const struct service *each;
+    const struct service *service;
     uint32_t n = 0;
 
     if (!s->demand.count)
         return 0;
-    SERVICES_FOREACH(each, &c->catalog)
+    SERVICES_FOREACH(service, &c->catalog)
     {
         uint64_t busy;
         bool slow;
 
         if (n == SCALING_MAX)
             break;
-        if (demand_scale_spec(&c->catalog, each) &&
-            demand_total(&s->demand, &each->id, now_us, &busy, &slow))
+        if (demand_scale_spec(&c->catalog, service) &&
+            demand_total(&s->demand, &service->id, now_us, &busy, &slow))
             ret[n++] = (struct metric_value){
-                .series = bytes_str(
-                    arena_printf(mem, "service/" BYTES_FMT "/demand", BYTES_ARG(each->row.name))),
+                .series = bytes_str(arena_printf(mem, "service/" BYTES_FMT "/demand",
+                                                 BYTES_ARG(service->row.name))),
                 .value = busy,
                 .unit = FIGURE_UNIT_COUNT};
     }
@@ -81,7 +81,7 @@ static void print_load(struct buf *out, uint64_t thousandths)
 
 static void print_idle_timeout(struct buf *out, const struct scaled_service *s)
 {
-    kith_time idle_us = scale_gaps_idle(&s->past.gaps);
+    kith_time idle_us = scale_pick_idle_timeout(&s->past.gaps);
 
     if (idle_us == KITH_NEVER) {
         buf_str(out, "; stopping it between calls would cost more than keeping it running");
@@ -90,13 +90,13 @@ static void print_idle_timeout(struct buf *out, const struct scaled_service *s)
     buf_str(out, "; it stops after ");
     duration_print(out, idle_us);
     buf_str(out, " without a call");
-    if (s->past.gaps.count >= SCALE_GAPS_KNOWN)
+    if (s->past.gaps.count >= SCALE_GAPS_REQUIRED)
         buf_printf(out, ", the cheapest timeout for its last %u idle periods", s->past.gaps.count);
 }
 
 void scaling_print(struct buf *out, const struct scaled_service *s, const struct scale_spec *spec)
 {
-    const struct scale_decision *d = &s->decided;
+    const struct scale_decision *d = &s->decision;
 
     buf_str(out, "load for ");
     print_load(out, s->load.now);
@@ -120,7 +120,7 @@ void scaling_print(struct buf *out, const struct scaled_service *s, const struct
         buf_printf(out, ", but scale.min is %u", spec->min);
     if (!spec->min)
         print_idle_timeout(out, s);
-    if (d->why == SCALE_HELD)
+    if (d->why == SCALE_RATE_LIMITED)
         buf_printf(out, "; it does not scale down, since it scaled up and down %u times a day",
                    SCALE_REVERSALS_PER_DAY);
 }
@@ -157,7 +157,7 @@ void scaling_print_size(struct buf *out, const struct scaled_service *s,
 
 static struct scaled_service *find_or_add_service(struct scaling *s, const struct ulid *service)
 {
-    struct scaled_service *found = (struct scaled_service *)(uintptr_t)scaling_of(s, service);
+    struct scaled_service *found = (struct scaled_service *)(uintptr_t)scaling_find(s, service);
 
     if (found || s->count == SCALING_MAX)
         return found;
@@ -189,7 +189,7 @@ static void submit_scale(struct control *c, struct turn *t, const struct service
                   &(struct change){.kind = COMMAND_KIND_SCALE,
                                    .service = s->row.name,
                                    .cause = version_command(t->state, &s->id, &s->row.spec),
-                                   .count = tracked->decided.count,
+                                   .count = tracked->decision.count,
                                    .why = buf_bytes(&why)});
     buf_deinit(&why);
 }
@@ -203,10 +203,10 @@ static void maybe_resize(struct control *c, struct turn *t, const struct service
 
     if (!resizing_is_enabled(&spec->scale))
         return;
-    tracked->needs = demand_needs(&c->scaling.demand, &s->id);
+    tracked->needs = demand_max_needs(&c->scaling.demand, &s->id);
     if (t->wall_us / KITH_MS - ulid_ms(&s->row.spec) < RESIZING_EVERY_MS ||
         (tracked->resized_us && t->now_us - tracked->resized_us < KITH_HOUR) ||
-        !resizing_wanted(spec, &tracked->needs, &to))
+        !resizing_recommend(spec, &tracked->needs, &to))
         return;
     tracked->resized_us = t->now_us;
     submit_change(
@@ -222,14 +222,14 @@ static void maybe_resize(struct control *c, struct turn *t, const struct service
 static void evaluate_service(struct control *c, struct turn *t, const struct service *s,
                              const struct scale_spec *spec)
 {
-    struct scaling *all = &c->scaling;
+    struct scaling *scaling = &c->scaling;
     uint64_t busy;
     bool slow;
     uint32_t current = s->has_count ? s->count.count : 0;
-    bool known = demand_total(&all->demand, &s->id, t->now_us, &busy, &slow);
+    bool known = demand_total(&scaling->demand, &s->id, t->now_us, &busy, &slow);
     struct scaled_service *tracked =
-        known ? find_or_add_service(all, &s->id)
-              : (struct scaled_service *)(uintptr_t)scaling_of(all, &s->id);
+        known ? find_or_add_service(scaling, &s->id)
+              : (struct scaled_service *)(uintptr_t)scaling_find(scaling, &s->id);
 
     if (!tracked)
         return;
@@ -239,9 +239,9 @@ static void evaluate_service(struct control *c, struct turn *t, const struct ser
     tracked->load = (struct scale_load){
         .now = busy, .expected = read_forecast(&c->alerts.facts, s->row.name), .slow = slow};
     scale_backdate_idle(&tracked->past,
-                        demand_idle_since(&all->demand, &s->id, &c->context.self, t->now_us));
-    tracked->decided = scale_decide(&tracked->past, spec, &tracked->load, current, t->now_us);
-    if (tracked->decided.count != current)
+                        demand_idle_since(&scaling->demand, &s->id, &c->context.self, t->now_us));
+    tracked->decision = scale_decide(&tracked->past, spec, &tracked->load, current, t->now_us);
+    if (tracked->decision.count != current)
         submit_scale(c, t, s, tracked, spec);
     maybe_resize(c, t, s, tracked);
 }
@@ -261,16 +261,16 @@ static void drop_unseen(struct scaling *s)
 
 void scaling_evaluate(struct control *c, struct turn *t)
 {
-    const struct catalog *all = &c->context.catalog;
+    const struct catalog *catalog = &c->context.catalog;
     const struct service *s;
 
     if (!c->scaling.demand.count && !c->scaling.count)
         return;
-    SERVICES_FOREACH(s, all)
+    SERVICES_FOREACH(s, catalog)
     {
-        const struct scale_spec *spec = demand_scale_spec(all, s);
+        const struct scale_spec *spec = demand_scale_spec(catalog, s);
 
-        if (spec && place_coordinates(all, &s->id))
+        if (spec && coordinator_is_self(catalog, &s->id))
             evaluate_service(c, t, s, spec);
     }
     drop_unseen(&c->scaling);

@@ -21,7 +21,7 @@ struct scaled_service {
     struct ulid service;
     struct scale_history past;
     struct scale_load load; /* the input of the last decision */
-    struct scale_decision decided;
+    struct scale_decision decision;
     struct instance_size needs; /* the largest needs of any instance; 0 if unknown */
     kith_time resized_us;       /* the last resize attempt */
     /* Visited by the current scaling_evaluate(), which drops all other entries. */
@@ -41,11 +41,11 @@ void scaling_evaluate(struct control *c, struct turn *t);
 
 /* Writes service/NAME/demand to `ret` for up to SCALING_MAX services with known load. Allocates names in `mem`.
  * Returns the count. */
-uint32_t scaling_metrics(const struct scaling *s, const struct context *c, kith_time now_us,
-                         struct metric_value *ret, struct arena *mem);
+uint32_t scaling_collect_metrics(const struct scaling *s, const struct context *c, kith_time now_us,
+                                 struct metric_value *ret, struct arena *mem);
 
 /* Returns the last decision about a service with its inputs, or NULL if this host has made none. */
-const struct scaled_service *scaling_of(const struct scaling *s, const struct ulid *service);
+const struct scaled_service *scaling_find(const struct scaling *s, const struct ulid *service);
 
 /* Prints, for example, "each instance reserves 0.50 CPUs, and needs 0.20 CPUs based on the last 7 days". `s` may be
  * NULL. */

@@ -10,7 +10,7 @@ struct load_scan {
     struct bytes instances, service; /* prefixes of the series names */
     uint64_t busy;
     uint64_t requests, p50_us; /* from the current group of series */
-    bool slow, any;
+    bool slow, measured;
 };
 
 static struct bytes strip_prefix(struct bytes series, struct bytes prefix)
@@ -36,7 +36,7 @@ static void add_cpu_load(struct load_scan *s, uint64_t percent)
         s->spec->resources.cpu_millis ? s->spec->resources.cpu_millis : MILLICORES_PER_CPU;
 
     s->busy += percent / 100 * MILLICORES_PER_CPU / reserved;
-    s->any = true;
+    s->measured = true;
 }
 
 /* Applies Little's law. Expects requests, latency_p50 and latency_p95 in that order. The mean latency is estimated
@@ -48,7 +48,7 @@ static void add_request_load(struct load_scan *s, struct bytes metric, uint64_t 
     if (bytes_equal_str(metric, "requests")) {
         s->requests = value;
         s->p50_us = 0;
-        s->any = true;
+        s->measured = true;
         s->busy += value > 0; /* any request makes the load nonzero */
     } else if (bytes_equal_str(metric, "latency_p50")) {
         s->p50_us = value;
@@ -62,21 +62,21 @@ static void add_request_load(struct load_scan *s, struct bytes metric, uint64_t 
     }
 }
 
-static void scan_metric(struct load_scan *s, const struct metric_value *f)
+static void scan_metric(struct load_scan *s, const struct metric_value *m)
 {
     bool meshed = s->spec->mesh.kind != MESH_KIND_NONE, by_cpu = s->spec->scale.by == SCALE_BY_CPU;
-    struct bytes rest = strip_prefix(f->series, meshed && !by_cpu ? s->service : s->instances);
+    struct bytes rest = strip_prefix(m->series, meshed && !by_cpu ? s->service : s->instances);
     struct bytes metric = last_part(rest);
 
     /* A local instance without mesh traffic is a measurement too: of zero load. */
-    s->any = s->any || (meshed && strip_prefix(f->series, s->instances).len);
+    s->measured = s->measured || (meshed && strip_prefix(m->series, s->instances).len);
 
-    if (!rest.len || f->value == METRIC_UNKNOWN)
+    if (!rest.len || m->value == METRIC_UNKNOWN)
         return;
     if (!by_cpu)
-        add_request_load(s, metric, f->value);
+        add_request_load(s, metric, m->value);
     else if (bytes_equal_str(metric, "cpu"))
-        add_cpu_load(s, f->starting ? 0 : f->value);
+        add_cpu_load(s, m->starting ? 0 : m->value);
 }
 
 bool work_measure(const struct service_spec *spec, const struct metric_value *metrics, uint32_t n,
@@ -94,7 +94,7 @@ bool work_measure(const struct service_spec *spec, const struct metric_value *me
     *ret_busy = scan.busy;
     *ret_slow = scan.slow;
     arena_deinit(&mem);
-    return scan.any;
+    return scan.measured;
 }
 
 void work_add(struct work_sum *sum, uint64_t busy, uint32_t ceiling)
@@ -102,7 +102,7 @@ void work_add(struct work_sum *sum, uint64_t busy, uint32_t ceiling)
     uint64_t weight = busy < WEIGHT_MAX ? busy : WEIGHT_MAX;
 
     if (!ceiling) {
-        sum->plain += busy;
+        sum->unbounded += busy;
         return;
     }
     sum->bounded += busy;
@@ -114,11 +114,11 @@ uint64_t work_total(const struct work_sum *sum)
 {
     uint64_t ceiling = sum->weights ? sum->ceilings / sum->weights : 0;
 
-    return sum->plain + (sum->bounded < ceiling ? sum->bounded : ceiling);
+    return sum->unbounded + (sum->bounded < ceiling ? sum->bounded : ceiling);
 }
 
-struct instance_size work_needs(const struct service_spec *spec, const struct metric_value *metrics,
-                                uint32_t n)
+struct instance_size work_max_needs(const struct service_spec *spec,
+                                    const struct metric_value *metrics, uint32_t n)
 {
     struct arena mem = {0};
     struct bytes instances =

@@ -19,8 +19,8 @@
 bool work_measure(const struct service_spec *spec, const struct metric_value *metrics, uint32_t n,
                   uint64_t *ret_busy, bool *ret_slow);
 
-struct work_sum {            /* accumulates the reports of several hosts; empty when zeroed */
-    uint64_t plain, bounded; /* load reported without a ceiling, and with one */
+struct work_sum {                /* accumulates the reports of several hosts; empty when zeroed */
+    uint64_t unbounded, bounded; /* load reported without a ceiling, and with one */
     uint64_t ceilings, weights;
 };
 
@@ -31,7 +31,7 @@ void work_add(struct work_sum *sum, uint64_t busy, uint32_t ceiling);
 uint64_t work_total(const struct work_sum *sum);
 
 /* The largest resource needs of the service's instances on one host, as estimated from their usage. */
-struct instance_size work_needs(const struct service_spec *spec, const struct metric_value *metrics,
-                                uint32_t n);
+struct instance_size work_max_needs(const struct service_spec *spec,
+                                    const struct metric_value *metrics, uint32_t n);
 
 #endif

@@ -15,10 +15,10 @@ struct bytes image_logins_choose(const struct turn *t, const struct incoming *in
     for (size_t len = service.len + 1; registry.len && len-- > 0;) {
         if (len && len < service.len && service.data[len] != '-')
             continue;
-        struct bytes name = registry_login_secret(bytes_of(service.data, len), registry, mem);
+        struct bytes name = registry_login_secret_name(bytes_of(service.data, len), registry, mem);
         struct access_object secret = {.kind = OBJECT_KIND_SECRET, .name = name};
 
-        if (keyring_secret(&row, t->state, name) &&
+        if (keyring_read_secret(&row, t->state, name) &&
             (!in || !in->permissions ||
              authority_allows(in->permissions, ACCESS_RIGHT_READ, secret, /* why= */ NULL)))
             return name;
@@ -30,11 +30,11 @@ void image_logins_assign(const struct catalog *c, const struct turn *t, const st
                          struct service_spec *spec, struct arena *mem)
 {
     struct container_spec *next = &spec->container;
-    const struct service *s = next->image.len ? catalog_named(c, spec->name) : NULL;
+    const struct service *s = next->image.len ? catalog_find_current(c, spec->name) : NULL;
     const struct service_spec *current = s ? service_spec(c, s) : NULL;
     struct image_row row;
 
-    if (next->login.len || members_feature(c->members) < FEATURE_IMAGES)
+    if (next->login.len || members_feature_level(c->members) < FEATURE_IMAGES)
         return;
     if (current && bytes_equal(current->container.image, next->image) &&
         bytes_equal(current->container.digest, next->digest) &&

@@ -123,7 +123,7 @@ bool keyring_open_retired(struct curve_pair *ret, const struct state *s,
     return open_retired(ret, &(struct search){.state = s, .own = own}, key);
 }
 
-bool keyring_secret(struct secret_row *ret, const struct state *s, struct bytes name)
+bool keyring_read_secret(struct secret_row *ret, const struct state *s, struct bytes name)
 {
     struct row row;
 
@@ -131,8 +131,8 @@ bool keyring_secret(struct secret_row *ret, const struct state *s, struct bytes 
            decode_flat_row(ret, &secret_row_struct, row.value);
 }
 
-bool keyring_value_key(struct key32 *ret, const struct state *s, const struct curve_pair *own,
-                       const struct secret_row *secret)
+bool keyring_open_value_key(struct key32 *ret, const struct state *s, const struct curve_pair *own,
+                            const struct secret_row *secret)
 {
     struct curve_pair pair;
     bool opens =

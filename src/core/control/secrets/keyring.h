@@ -49,9 +49,9 @@ bool keyring_open_retired(struct curve_pair *ret, const struct state *s,
                           const struct curve_pair *own, const struct key32 *key);
 
 /* Decodes a secret's row, which borrows from the state. Returns false if there is none. */
-bool keyring_secret(struct secret_row *ret, const struct state *s, struct bytes name);
+bool keyring_read_secret(struct secret_row *ret, const struct state *s, struct bytes name);
 /* Decrypts the key of a secret's value. Returns false if this host cannot open it. */
-bool keyring_value_key(struct key32 *ret, const struct state *s, const struct curve_pair *own,
-                       const struct secret_row *secret);
+bool keyring_open_value_key(struct key32 *ret, const struct state *s, const struct curve_pair *own,
+                            const struct secret_row *secret);
 
 #endif

@@ -27,30 +27,31 @@ void sealing_start(struct sealing *s, struct context *c, const struct turn *t,
     s->insecure = start->insecure;
     if (!start->insecure)
         memcpy(identity.secret, start->sign_secret, sizeof(identity.secret));
-    keys_curve_pair(&c->own_key, &identity);
+    keys_make_curve_pair(&c->own_key, &identity);
     keys_wipe(&identity, sizeof(identity));
-    s->at_us = t->now_us + SEALING_DELAY;
+    s->next_pass_us = t->now_us + SEALING_DELAY;
 }
 
-static bool any_secret(const struct state *state)
+static bool has_secrets(const struct state *state)
 {
     struct row row = {0};
 
     return state_walk(state, TABLE_ID_SECRET, &row);
 }
 
-void sealing_row_changed(struct sealing *s, struct context *c, const struct turn *t,
-                         const struct row *row)
+void sealing_on_row(struct sealing *s, struct context *c, const struct turn *t,
+                    const struct row *row)
 {
     if (row->table == TABLE_ID_SECRET || row->table == TABLE_ID_SEALING_KEY)
         c->dirty = true; /* an instance may be waiting for this secret */
     else if (row->table != TABLE_ID_ADMISSION && row->table != TABLE_ID_MEMBER &&
              row->table != TABLE_ID_VERDICT)
         return;
-    if (!any_secret(t->state))
+    if (!has_secrets(t->state))
         return;
-    s->at_us = kith_time_min(s->at_us ? s->at_us : KITH_NEVER, t->now_us + SEALING_DELAY);
-    c->deadline_us = kith_time_min(c->deadline_us, s->at_us);
+    s->next_pass_us =
+        kith_time_min(s->next_pass_us ? s->next_pass_us : KITH_NEVER, t->now_us + SEALING_DELAY);
+    c->deadline_us = kith_time_min(c->deadline_us, s->next_pass_us);
 }
 
 /* ---- hosts ---- */
@@ -61,8 +62,8 @@ enum standing {
     STANDING_GONE,
 };
 
-static enum standing standing_of(const struct pass *p, const struct key32 *host,
-                                 const struct member **ret)
+static enum standing classify_host(const struct pass *p, const struct key32 *host,
+                                   const struct member **ret)
 {
     struct admission_row admission;
     struct arena mem = {0};
@@ -109,7 +110,7 @@ static void find_holders(struct pass *p)
     for (struct row row = {0}; keyring_walk(p->t->state, &row, &b);) {
         if (!keys_equal(&b.id.key, &p->latest.public_key))
             continue;
-        enum standing standing = standing_of(p, &b.id.to, &m);
+        enum standing standing = classify_host(p, &b.id.to, &m);
 
         p->exposed = p->exposed || standing == STANDING_GONE;
         p->rank += standing == STANDING_MEMBER && m->state == MEMBER_STATE_ALIVE &&
@@ -146,7 +147,7 @@ static int put_box(const struct pass *p, enum keyring_holder holder, const struc
     uint8_t box[SEALED_KEY_BYTES];
     struct buf value = {0};
 
-    if (!sealed_key(box, &key->secret, to, &p->c->own_key.secret))
+    if (!sealed_key_make(box, &key->secret, to, &p->c->own_key.secret))
         return STATE_BAD;
     sealing_key_row_encode(&value,
                            &(struct sealing_key_row){bytes_of(box, sizeof(box)), generation});
@@ -211,7 +212,7 @@ static void distribute_key(struct pass *p)
     for (struct row row = {0}; state_walk(p->t->state, TABLE_ID_ADMISSION, &row);) {
         memcpy(host.b, row.key.data, sizeof(host.b));
         if (!keyring_is_held(p->t->state, &p->latest.public_key, &host) &&
-            standing_of(p, &host, &m) == STANDING_MEMBER && claim_work(p))
+            classify_host(p, &host, &m) == STANDING_MEMBER && claim_work(p))
             p->pending += put_box(p, KEYRING_HOST, &p->pair, p->latest.generation, &host) != 0;
     }
 }
@@ -226,7 +227,7 @@ static void delete_revoked_boxes(struct pass *p)
 
     for (struct row row = {0}; keyring_walk(p->t->state, &row, &b);) {
         if (keyring_is_before(&b.key, &p->latest) &&
-            standing_of(p, &b.id.to, &m) == STANDING_GONE &&
+            classify_host(p, &b.id.to, &m) == STANDING_GONE &&
             keyring_open(&old, p->t->state, &p->c->own_key, &b.id.key) && claim_work(p))
             p->pending += state_delete(p->t->state, TABLE_ID_SEALING_KEY, keyring_row_key(&b.id),
                                        /* major= */ 0) != 0;
@@ -242,7 +243,7 @@ static int put_secret(const struct pass *p, struct bytes name, struct secret_row
     uint8_t box[SEALED_KEY_BYTES];
     struct buf value = {0};
 
-    if (!sealed_key(box, value_key, &p->latest.public_key, &p->c->own_key.secret))
+    if (!sealed_key_make(box, value_key, &p->latest.public_key, &p->c->own_key.secret))
         return STATE_BAD;
     secret.key = bytes_of(box, sizeof(box));
     secret.sealed_to = p->latest.public_key;
@@ -261,10 +262,10 @@ static void reseal_secrets(struct pass *p)
     struct key32 key;
 
     for (struct row row = {0}; !p->pending && state_walk(p->t->state, TABLE_ID_SECRET, &row);) {
-        if (keyring_secret(&secret, p->t->state, row.key) &&
+        if (keyring_read_secret(&secret, p->t->state, row.key) &&
             keyring_is_before(&(struct sealing_key){secret.generation, secret.sealed_to},
                               &p->latest) &&
-            keyring_value_key(&key, p->t->state, &p->c->own_key, &secret) && claim_work(p))
+            keyring_open_value_key(&key, p->t->state, &p->c->own_key, &secret) && claim_work(p))
             p->pending += put_secret(p, row.key, secret, &key, row.version.major) != 0;
     }
     keys_wipe(&key, sizeof(key));
@@ -291,9 +292,9 @@ static kith_time reconcile_keys(struct sealing *s, struct pass *p)
 
     retire_own_boxes(p);
     run_pass(p, /* apply= */ false);
-    if (p->pending && !s->since_us)
-        s->since_us = now_us;
-    kith_time takeover_us = s->since_us + (kith_time)p->rank * SEALING_TAKEOVER;
+    if (p->pending && !s->pending_since_us)
+        s->pending_since_us = now_us;
+    kith_time takeover_us = s->pending_since_us + (kith_time)p->rank * SEALING_TAKEOVER;
 
     if (p->pending && now_us < takeover_us)
         return takeover_us;
@@ -303,21 +304,21 @@ static kith_time reconcile_keys(struct sealing *s, struct pass *p)
     }
     if (p->pending) /* any row written above triggers an earlier pass */
         return now_us + SEALING_TAKEOVER;
-    s->since_us = 0;
+    s->pending_since_us = 0;
     return 0;
 }
 
-kith_time sealing_settle(struct sealing *s, const struct context *c, struct turn *t)
+kith_time sealing_reconcile(struct sealing *s, const struct context *c, struct turn *t)
 {
-    if (s->at_us && !any_secret(t->state))
-        s->at_us = s->since_us = 0;
-    if (s->at_us && t->now_us >= s->at_us) {
+    if (s->next_pass_us && !has_secrets(t->state))
+        s->next_pass_us = s->pending_since_us = 0;
+    if (s->next_pass_us && t->now_us >= s->next_pass_us) {
         struct pass p = begin_pass(c, t);
 
-        s->at_us = p.latest.generation ? reconcile_keys(s, &p) : 0;
+        s->next_pass_us = p.latest.generation ? reconcile_keys(s, &p) : 0;
         keys_wipe(&p.pair, sizeof(p.pair));
     }
-    return s->at_us ? s->at_us : KITH_NEVER;
+    return s->next_pass_us ? s->next_pass_us : KITH_NEVER;
 }
 
 /* A version above the stored one. It follows the wall clock, so that it also beats earlier writes across a
@@ -352,9 +353,9 @@ const char *sealing_open(struct bytes *ret, const struct context *c, const struc
     struct secret_row secret;
     struct key32 key;
 
-    if (!keyring_secret(&secret, state, name))
+    if (!keyring_read_secret(&secret, state, name))
         return "is not set";
-    if (!keyring_value_key(&key, state, &c->own_key, &secret))
+    if (!keyring_open_value_key(&key, state, &c->own_key, &secret))
         return "is not sealed to this host yet: a host that holds it has to be up, or it has to be "
                "set again";
     bool opens = sealed_value_open(ret, name, secret.value, &key, mem);

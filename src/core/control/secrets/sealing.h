@@ -29,8 +29,8 @@
 #define SEALING_RETIRED_TTL (90 * 24 * KITH_HOUR)
 
 struct sealing {
-    kith_time at_us;    /* time of the next pass; 0 if nothing has changed */
-    kith_time since_us; /* since when work is pending; 0 if none is */
+    kith_time next_pass_us;     /* time of the next pass; 0 if nothing has changed */
+    kith_time pending_since_us; /* since when work is pending; 0 if none is */
     bool insecure;
 };
 
@@ -38,10 +38,10 @@ struct sealing {
 void sealing_start(struct sealing *s, struct context *c, const struct turn *t,
                    const struct event_start *start);
 /* Call for every changed row. */
-void sealing_row_changed(struct sealing *s, struct context *c, const struct turn *t,
-                         const struct row *row);
+void sealing_on_row(struct sealing *s, struct context *c, const struct turn *t,
+                    const struct row *row);
 /* Runs a pass if one is due. Returns the next deadline. */
-kith_time sealing_settle(struct sealing *s, const struct context *c, struct turn *t);
+kith_time sealing_reconcile(struct sealing *s, const struct context *c, struct turn *t);
 
 /* Writes a secret, with `value_key` sealed to a sealing key that no removed host holds. Creates and distributes that
  * key if necessary. Uses the `value`, `set_by` and `set_ms` of `secret`. Returns 0 or an error of state_put(). */

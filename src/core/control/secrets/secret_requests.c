@@ -76,7 +76,7 @@ static uint32_t count_secrets(const struct turn *t)
     uint32_t n = 0;
 
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_SECRET, &row);)
-        n += label_ok(row.key); /* other names are internal secrets */
+        n += label_is_valid(row.key); /* other names are internal secrets */
     return n;
 }
 
@@ -92,7 +92,7 @@ static void list_secrets(const struct sealing *s, const struct context *c, struc
 
     for (struct row row = {0}; response.secrets_n < SECRET_LIST_SECRETS_MAX_ITEMS &&
                                state_walk(t->state, TABLE_ID_SECRET, &row);) {
-        if (!label_ok(row.key) || !keyring_secret(&secret, t->state, row.key))
+        if (!label_is_valid(row.key) || !keyring_read_secret(&secret, t->state, row.key))
             continue;
         find_users(&users, c, row.key);
         struct bytes *names = arena_array(mem, users.n, sizeof(*names));
@@ -105,7 +105,7 @@ static void list_secrets(const struct sealing *s, const struct context *c, struc
             .set_by = secret.set_by,
             .services = names,
             .services_n = users.n,
-            .hosts = s->insecure ? (uint32_t)members_alive(c->catalog.members)
+            .hosts = s->insecure ? (uint32_t)members_alive_count(c->catalog.members)
                                  : count_holders(&last, c, t, &secret.sealed_to)};
     }
     secret_list_encode(&out, &response);
@@ -125,16 +125,16 @@ static void reply_after_write(struct turn *t, const struct incoming *in, int wri
         turn_fail(t, in, FAIL_CODE_NOT_READY,
                   "this host cannot write now (is its clock right?): use another host");
     else
-        turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+        turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
 }
 
 /* Returns an error message, or NULL if the secret may be set. */
 static const char *validate_set(const struct context *c, const struct turn *t, struct bytes name)
 {
-    if (!label_ok(name))
+    if (!label_is_valid(name))
         return "a secret's name has 1 to 63 lower case letters, digits and inner hyphens";
-    if (members_feature(c->catalog.members) < FEATURE_SECRETS)
+    if (members_feature_level(c->catalog.members) < FEATURE_SECRETS)
         return "hosts with an earlier version of Kith do not support secrets: upgrade them first";
     if (!state_get(t->state, TABLE_ID_SECRET, name) &&
         count_secrets(t) >= SECRET_LIST_SECRETS_MAX_ITEMS)
@@ -173,7 +173,7 @@ static void set_secret(const struct sealing *s, const struct context *c, struct 
     buf_deinit(&text);
 }
 
-static const struct login_row *issuer_using(const struct context *c, struct bytes name)
+static const struct login_row *find_issuer_using(const struct context *c, struct bytes name)
 {
     const struct rolebook_entry *e = rolebook_first(&c->rolebook, TABLE_ID_LOGIN);
 
@@ -185,12 +185,12 @@ static const struct login_row *issuer_using(const struct context *c, struct byte
 static void remove_secret(const struct context *c, struct turn *t, const struct incoming *in,
                           struct bytes name)
 {
-    const struct login_row *issuer = issuer_using(c, name);
+    const struct login_row *issuer = find_issuer_using(c, name);
     struct buf text = {0};
     struct users users;
 
     find_users(&users, c, name);
-    if (!label_ok(name) || !state_get(t->state, TABLE_ID_SECRET, name)) {
+    if (!label_is_valid(name) || !state_get(t->state, TABLE_ID_SECRET, name)) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   "there is no secret " BYTES_FMT ": `kith secret list` lists them",
                   BYTES_ARG(name));
@@ -238,6 +238,6 @@ void secret_request(const struct sealing *s, const struct context *c, struct tur
     else if (kind == WIRE_DROP_SECRET && drop_secret_decode(&rm, in->payload, &mem, &err) == 0)
         remove_secret(c, t, in, rm.name);
     else
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     arena_deinit(&mem);
 }

@@ -18,7 +18,7 @@ const struct service_spec *affinity_find(const struct affinity_view *v, struct b
 
 bool affinity_is_used(const struct catalog *c)
 {
-    return mentions_all_rules(c) != NULL;
+    return mentions_first_any_rule(c) != NULL;
 }
 
 bool affinity_concerns(const struct catalog *c, const struct service *s)
@@ -39,27 +39,27 @@ bool affinity_has_rule(const struct catalog *c, const struct service_spec *spec,
     return false;
 }
 
-bool affinity_clash(const struct catalog *c, const struct service_spec *a,
-                    const struct service_spec *b)
+bool affinity_has_conflict(const struct catalog *c, const struct service_spec *a,
+                           const struct service_spec *b)
 {
     return affinity_has_rule(c, a, AFFINITY_KIND_NOT_WITH, b->name) ||
            affinity_has_rule(c, b, AFFINITY_KIND_NOT_WITH, a->name);
 }
 
-const struct service *affinity_next_referrer(const struct catalog *c, struct affinity_referrers *n)
+const struct service *affinity_next_referrer(const struct catalog *c, struct affinity_referrers *it)
 {
-    const struct service *named = catalog_find(c, n->name);
+    const struct service *named = catalog_find(c, it->name);
 
-    if (!n->started)
-        n->at = mentions_first_rule(c, named ? named->row.name : n->name);
-    else if (n->at)
-        n->at = mentions_next(n->at);
-    n->started = true;
-    while (!n->at && named && names_next_of_renamed(c, &named->id, &n->previous_name)) {
-        if (!bytes_equal(n->previous_name, named->row.name))
-            n->at = mentions_first_rule(c, n->previous_name);
+    if (!it->started)
+        it->at = mentions_first_rule(c, named ? named->row.name : it->name);
+    else if (it->at)
+        it->at = mentions_next(it->at);
+    it->started = true;
+    while (!it->at && named && names_next_of_renamed(c, &named->id, &it->previous_name)) {
+        if (!bytes_equal(it->previous_name, named->row.name))
+            it->at = mentions_first_rule(c, it->previous_name);
     }
-    return n->at ? n->at->service : NULL;
+    return it->at ? it->at->service : NULL;
 }
 
 bool affinity_group_has(const struct catalog *c, const struct affinity_group *g, struct bytes name)
@@ -102,8 +102,8 @@ static void collect_closure(const struct affinity_view *v, const struct service_
     }
 }
 
-void affinity_group(const struct affinity_view *v, const struct service_spec *spec,
-                    struct affinity_group *ret)
+void affinity_collect_group(const struct affinity_view *v, const struct service_spec *spec,
+                            struct affinity_group *ret)
 {
     collect_closure(v, spec, /* preferred= */ false, ret);
 }

@@ -29,8 +29,8 @@ bool affinity_concerns(const struct catalog *c, const struct service *s);
 bool affinity_has_rule(const struct catalog *c, const struct service_spec *spec,
                        enum affinity_kind kind, struct bytes name);
 /* Whether either service has a `not_with` rule against the other. */
-bool affinity_clash(const struct catalog *c, const struct service_spec *a,
-                    const struct service_spec *b);
+bool affinity_has_conflict(const struct catalog *c, const struct service_spec *a,
+                           const struct service_spec *b);
 
 /* Iterator over the services whose rules target the service `name`, under any of its names. */
 struct affinity_referrers { /* initialize `name` and zero the rest */
@@ -40,7 +40,8 @@ struct affinity_referrers { /* initialize `name` and zero the rest */
     bool started;
 };
 /* NULL at the end. */
-const struct service *affinity_next_referrer(const struct catalog *c, struct affinity_referrers *n);
+const struct service *affinity_next_referrer(const struct catalog *c,
+                                             struct affinity_referrers *it);
 
 /* A service and the transitive closure of its `with` rules. */
 struct affinity_group {
@@ -49,8 +50,8 @@ struct affinity_group {
     bool too_many;
     struct bytes cycle; /* a member whose rule points back to the root; empty if none */
 };
-void affinity_group(const struct affinity_view *v, const struct service_spec *spec,
-                    struct affinity_group *ret);
+void affinity_collect_group(const struct affinity_view *v, const struct service_spec *spec,
+                            struct affinity_group *ret);
 bool affinity_group_has(const struct catalog *c, const struct affinity_group *g, struct bytes name);
 
 /* The placement order of services with a rule between them: the lower rank is placed first. The target of a rule

@@ -48,7 +48,7 @@ bool bus_stream_is_exportable(struct bytes name)
            !bytes_starts(name, bytes_str("KV_KITH-"));
 }
 
-bool bus_value_known(const struct service_spec *spec, struct bytes what)
+bool bus_value_is_allowed(const struct service_spec *spec, struct bytes what)
 {
     if (bytes_equal_str(what, "accounts") || bytes_equal_str(what, "certificate"))
         return bytes_equal_str(spec->name, BUS_SERVICE);
@@ -79,14 +79,14 @@ static void add_subject(struct subject_list *l, const char *prefix, struct bytes
 /* The stream name replaces the '%' in `subject`, or is appended if there is none. */
 static void add_stream(struct subject_list *l, const char *subject, struct bytes stream)
 {
-    const char *place = subject;
+    const char *percent = subject;
 
-    while (*place && *place != '%')
-        place++;
+    while (*percent && *percent != '%')
+        percent++;
     struct buf before = {0};
 
-    buf_append(&before, subject, (size_t)(place - subject));
-    add_subject(l, buf_cstr(&before), stream, *place ? place + 1 : "");
+    buf_append(&before, subject, (size_t)(percent - subject));
+    add_subject(l, buf_cstr(&before), stream, *percent ? percent + 1 : "");
     buf_deinit(&before);
 }
 
@@ -153,18 +153,18 @@ static void add_subjects(struct subject_list *l, const char *prefix, const struc
         add_subject(l, prefix, s->items[k], "");
 }
 
-static void add_denied(struct subject_list *l, const struct bus_subjects *denied, bool later)
+static void add_denied(struct subject_list *l, const struct bus_subjects *denied, bool delayed)
 {
     buf_str(l->out, denied->count ? "], deny: [" : "");
     l->has_items = false;
     add_subjects(l, "", denied);
-    if (later)
+    if (delayed)
         add_subjects(l, "later.", denied);
     buf_str(l->out, "]}");
     l->has_items = false;
 }
 
-static struct bytes format_permissions(const struct bus_permissions *r, struct bytes user,
+static struct bytes format_permissions(const struct bus_permissions *perms, struct bytes user,
                                        const char *edition, bool mqtt, struct arena *mem)
 {
     struct buf text = {0}, *out = &text;
@@ -172,42 +172,42 @@ static struct bytes format_permissions(const struct bus_permissions *r, struct b
 
     buf_str(out, ", permissions: {publish: {allow: [");
     add_subject(&l, "_INBOX.", user, arena_printf(mem, ".*.%s", edition));
-    add_subjects(&l, "", &r->publish.allow);
-    add_subjects(&l, "later.", &r->publish.allow);
-    if (r->seen.count)
+    add_subjects(&l, "", &perms->publish.allow);
+    add_subjects(&l, "later.", &perms->publish.allow);
+    if (perms->visible_streams.count)
         add_subject(&l, "", bytes_str("$JS.API.INFO"), "");
-    if (r->seen.count && bytes_equal_str(r->seen.items[0], "*")) {
+    if (perms->visible_streams.count && bytes_equal_str(perms->visible_streams.items[0], "*")) {
         add_subject(&l, "", bytes_str("$JS.API.STREAM.NAMES"), "");
         add_subject(&l, "", bytes_str("$JS.API.STREAM.LIST"), "");
     }
-    add_streams(&l, inspect_subjects, r->seen.items, r->seen.count);
-    add_streams(&l, consume_subjects, r->read.items, r->read.count);
-    add_denied(&l, &r->publish.deny, /* later= */ true);
+    add_streams(&l, inspect_subjects, perms->visible_streams.items, perms->visible_streams.count);
+    add_streams(&l, consume_subjects, perms->readable_streams.items, perms->readable_streams.count);
+    add_denied(&l, &perms->publish.deny, /* delayed= */ true);
     buf_str(out, ", subscribe: {allow: [");
     add_subject(&l, "_INBOX.", user, ".>");
     add_subject(&l, BUS_ALIVE "_INBOX.", user, ".>");
     if (mqtt)
         add_subject(&l, "", bytes_str("$MQTT.sub.>"), "");
-    add_subjects(&l, "", &r->subscribe.allow);
-    add_denied(&l, &r->subscribe.deny, /* later= */ false);
+    add_subjects(&l, "", &perms->subscribe.allow);
+    add_denied(&l, &perms->subscribe.deny, /* delayed= */ false);
     /* A read-only user may not reply to requests either. */
-    buf_str(out, r->publish.allow.count ? ", allow_responses: true}" : "}");
+    buf_str(out, perms->publish.allow.count ? ", allow_responses: true}" : "}");
     struct bytes kept = arena_bytes(mem, buf_bytes(&text));
 
     buf_deinit(&text);
     return kept;
 }
 
-struct bytes bus_user_describe(struct bus_user *u, const struct bus_permissions *r,
+struct bytes bus_user_describe(struct bus_user *u, const struct bus_permissions *perms,
                                struct arena *mem)
 {
-    if (r->all)
+    if (perms->all)
         return (struct bytes){0};
-    uint64_t hash = hash64(format_permissions(r, u->name, "", /* mqtt= */ false, mem));
+    uint64_t hash = hash64(format_permissions(perms, u->name, "", /* mqtt= */ false, mem));
     const char *edition = arena_printf(mem, "%016llx", (unsigned long long)hash);
 
-    u->permissions = format_permissions(r, u->name, edition, /* mqtt= */ false, mem);
-    u->mqtt_permissions = format_permissions(r, u->name, edition, /* mqtt= */ true, mem);
+    u->permissions = format_permissions(perms, u->name, edition, /* mqtt= */ false, mem);
+    u->mqtt_permissions = format_permissions(perms, u->name, edition, /* mqtt= */ true, mem);
     return bytes_str(edition);
 }
 
@@ -217,7 +217,7 @@ static void print_user(struct buf *out, const struct key32 *bus, struct bytes na
 {
     buf_str(out, "    {nkey: ");
     if (bus)
-        bus_keys_user(out, bus, name);
+        bus_keys_print_user(out, bus, name);
     else
         buf_append(out, name.data, name.len);
 }
@@ -230,7 +230,7 @@ static void print_mqtt_user(struct buf *out, const struct key32 *bus, struct byt
                "    {user: \"" BYTES_FMT "\", allowed_connection_types: [\"MQTT\"], password: \"",
                BYTES_ARG(name));
     if (bus)
-        bus_keys_password(out, bus, name);
+        bus_keys_print_password(out, bus, name);
     buf_byte(out, '"');
 }
 
@@ -249,14 +249,14 @@ static bool is_mqtt_enabled(const struct catalog *c)
 static void print_service(struct buf *out, const struct key32 *bus, const struct service_spec *spec,
                           bool mqtt)
 {
-    bool all =
+    bool unrestricted =
         bytes_equal_str(spec->name, BUS_HELPER) || bytes_equal_str(spec->name, BUS_RULE_HELPER);
 
     print_user(out, bus, spec->name);
-    if (!all)
+    if (!unrestricted)
         print_permissions(out, spec, /* mqtt= */ false);
     buf_str(out, "}\n");
-    if (!mqtt || all)
+    if (!mqtt || unrestricted)
         return;
     print_mqtt_user(out, bus, spec->name);
     print_permissions(out, spec, /* mqtt= */ true);
@@ -298,7 +298,7 @@ static struct user_size measure_user(const struct service_spec *spec, bool mqtt)
 
 /* Returns the smallest user that does not fit into the file, or a size of 0 if all fit. The largest users are
  * excluded, because they cause the overflow. */
-static struct user_size first_too_large(const struct catalog *c, bool mqtt)
+static struct user_size find_first_too_large(const struct catalog *c, bool mqtt)
 {
     const struct service *s;
     struct buf all = {0};
@@ -329,7 +329,7 @@ static struct user_size first_too_large(const struct catalog *c, bool mqtt)
 static bool is_excluded(const struct service_spec *spec, const struct user_size *too_large,
                         bool mqtt, struct buf *why)
 {
-    if (!config_rules_bus(spec, why))
+    if (!config_rules_check_bus(spec, why))
         return true;
     if (!too_large->bytes)
         return false;
@@ -344,12 +344,12 @@ static bool is_excluded(const struct service_spec *spec, const struct user_size 
     return true;
 }
 
-bool bus_excludes(const struct catalog *c, const struct service *s, struct buf *why)
+bool bus_is_excluded(const struct catalog *c, const struct service *s, struct buf *why)
 {
     if (!user_spec(c, s))
         return false;
     bool mqtt = is_mqtt_enabled(c);
-    struct user_size too_large = first_too_large(c, mqtt);
+    struct user_size too_large = find_first_too_large(c, mqtt);
 
     return is_excluded(user_spec(c, s), &too_large, mqtt, why);
 }
@@ -378,7 +378,7 @@ static void print_accounts(struct buf *out, const struct catalog *c, const struc
 {
     const struct service *s;
     bool mqtt = is_mqtt_enabled(c);
-    struct user_size too_large = bus ? first_too_large(c, mqtt) : (struct user_size){0};
+    struct user_size too_large = bus ? find_first_too_large(c, mqtt) : (struct user_size){0};
     struct buf why = {0};
 
     buf_str(out, "accounts {\n  APP: {jetstream: enabled, users: [\n");
@@ -419,13 +419,13 @@ void bus_value_print(struct buf *out, const struct values *v, struct bytes what)
     if (bytes_equal_str(what, "accounts"))
         print_accounts(out, v->catalog, v->bus);
     else if (bytes_equal_str(what, "certificate"))
-        bus_keys_certificate(out, v->bus, v->addr);
+        bus_keys_print_cert(out, v->bus, v->addr);
     else if (bytes_equal_str(what, "authority"))
-        bus_keys_ca(out, v->bus);
+        bus_keys_print_ca(out, v->bus);
     else if (bytes_equal_str(what, "key"))
-        bus_keys_seed(out, v->bus, v->service);
+        bus_keys_print_seed(out, v->bus, v->service);
     else if (bytes_equal_str(what, "password"))
-        bus_keys_password(out, v->bus, v->service);
+        bus_keys_print_password(out, v->bus, v->service);
     else if (bytes_equal_str(what, "functions"))
         print_functions(out, v);
     else if (bytes_equal_str(what, "callable"))

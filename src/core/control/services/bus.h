@@ -39,15 +39,15 @@ bool bus_stream_is_exportable(struct bytes name);
 
 /* Renders the user's permissions for the accounts configuration into `u`. Returns their hash, called the edition
  * (proto/client.toml). An unrestricted user gets neither. Allocates in `mem`. */
-struct bytes bus_user_describe(struct bus_user *u, const struct bus_permissions *r,
+struct bytes bus_user_describe(struct bus_user *u, const struct bus_permissions *perms,
                                struct arena *mem);
 
 /* Whether the service is omitted from the accounts, because its entry would make the whole configuration invalid.
  * Appends the reason to `why`. */
-bool bus_excludes(const struct catalog *c, const struct service *s, struct buf *why);
+bool bus_is_excluded(const struct catalog *c, const struct service *s, struct buf *why);
 
 /* Whether the specification may use ${messages.WHAT}. */
-bool bus_value_known(const struct service_spec *spec, struct bytes what);
+bool bus_value_is_allowed(const struct service_spec *spec, struct bytes what);
 void bus_value_print(struct buf *out, const struct values *v, struct bytes what);
 /* Prints the part of the value that can change while an instance runs. The output is only for hashing. */
 void bus_value_print_mutable(struct buf *out, const struct catalog *c, struct bytes what);

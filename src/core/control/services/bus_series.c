@@ -13,7 +13,7 @@ const struct ulid *bus_series_host(const struct catalog *c)
     const struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(catalog_find(c, bytes_str(BUS_SERVICE)))) {
-        if (instance_is_running(c, i) && instance_healthy(c, i))
+        if (instance_is_running(c, i) && instance_is_healthy(c, i))
             return instance_node(i);
     }
     return NULL;

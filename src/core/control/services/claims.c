@@ -40,31 +40,31 @@ const struct job_run *claims_find(const struct job_row *row, const struct ulid *
 
 uint64_t claims_new_series(struct rng *rng)
 {
-    return (rng_u64(rng) | UINT64_C(1) << 63) & ~CLAIMS_COUNTER;
+    return (rng_u64(rng) | UINT64_C(1) << 63) & ~CLAIMS_COUNTER_MASK;
 }
 
 bool claims_same_series(uint64_t a, uint64_t b)
 {
-    return (a & ~CLAIMS_COUNTER) == (b & ~CLAIMS_COUNTER);
+    return (a & ~CLAIMS_COUNTER_MASK) == (b & ~CLAIMS_COUNTER_MASK);
 }
 
-static bool replaces_grant(const struct job_run *run, const struct job_run *held)
+static bool replaces_grant(const struct job_run *run, const struct job_run *existing)
 {
-    return ulid_equal(&held->node, &run->former) &&
-           (!run->attempt || run->former_attempt == held->attempt);
+    return ulid_equal(&existing->node, &run->former) &&
+           (!run->attempt || run->former_attempt == existing->attempt);
 }
 
 bool claims_grant(struct job_row *row, const struct job_run *run, int64_t now_ms, struct arena *mem)
 {
-    const struct job_run *held = claims_find(row, &run->id);
+    const struct job_run *existing = claims_find(row, &run->id);
     struct job_run *runs = arena_array(mem, CLAIMS_MAX + 1, sizeof(*runs));
 
-    if (held ? !replaces_grant(run, held) : run->run_ms <= row->floor_ms)
+    if (existing ? !replaces_grant(run, existing) : run->run_ms <= row->floor_ms)
         return false;
     if (row->runs && row->runs_n)
         memcpy(runs, row->runs, row->runs_n * sizeof(*runs));
-    if (held) {
-        runs[held - row->runs] = *run;
+    if (existing) {
+        runs[existing - row->runs] = *run;
     } else {
         runs[row->runs_n++] = *run;
     }

@@ -17,8 +17,8 @@
 #include "lib/base/arena.h"
 #include "lib/base/rng.h"
 
-#define CLAIMS_MAX     JOB_ROW_RUNS_MAX_ITEMS
-#define CLAIMS_COUNTER UINT64_C(0xffffff) /* mask of an attempt's counter within its series */
+#define CLAIMS_MAX          JOB_ROW_RUNS_MAX_ITEMS
+#define CLAIMS_COUNTER_MASK UINT64_C(0xffffff) /* mask of an attempt's counter within its series */
 
 uint64_t claims_new_series(struct rng *rng); /* returns the first attempt; never 0 */
 bool claims_same_series(uint64_t a, uint64_t b);

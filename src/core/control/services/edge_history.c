@@ -34,7 +34,7 @@ static enum edge_kind kind_of(const struct service_spec *spec, struct bytes name
 
     for (uint32_t k = 0; k < edges_count(spec); k++) {
         if (bytes_equal(name_at(spec, k), name))
-            return k < spec->needs_n ? kinds[edges_on_loss(spec, k)] : EDGE_KIND_WANTS;
+            return k < spec->needs_n ? kinds[edges_loss_policy(spec, k)] : EDGE_KIND_WANTS;
     }
     return EDGE_KIND_NONE;
 }
@@ -56,24 +56,24 @@ static void add_spec_diff(struct edge_history *h, struct edge_change change,
 
 /* ---- history of one service ---- */
 
-struct applied {
+struct applied_version {
     const struct service_spec *spec;
     struct ulid command;
     uint64_t stamp;
-    uint64_t bad_stamp; /* time of the rollback; 0 if there was none */
+    uint64_t rollback_stamp; /* time of the rollback; 0 if there was none */
 };
 
 static int compare_stamps(const void *a, const void *b)
 {
-    const struct applied *x = a, *y = b;
+    const struct applied_version *x = a, *y = b;
 
     if (x->stamp != y->stamp)
         return x->stamp < y->stamp ? -1 : 1;
     return ulid_compare(&x->command, &y->command);
 }
 
-static bool read_applied(const struct state *state, const struct row *row, struct applied *ret,
-                         struct arena *mem)
+static bool read_applied(const struct state *state, const struct row *row,
+                         struct applied_version *ret, struct arena *mem)
 {
     struct spec_row *decoded = arena_alloc(mem, sizeof(*decoded));
     struct version_row verdict;
@@ -82,20 +82,20 @@ static bool read_applied(const struct state *state, const struct row *row, struc
 
     if (spec_row_decode(decoded, row->value, mem, &err))
         return false;
-    *ret = (struct applied){
+    *ret = (struct applied_version){
         .spec = &decoded->spec, .command = decoded->command, .stamp = row->version.minor};
     if (state_get_into(state, TABLE_ID_VERSION, row->key, &verdict_row) &&
         !version_row_decode(&verdict, verdict_row.value, mem, &err) && verdict.bad)
-        ret->bad_stamp = verdict_row.version.minor;
+        ret->rollback_stamp = verdict_row.version.minor;
     return true;
 }
 
 /* Returns the service's versions, oldest first. The caller frees the array. */
-static struct applied *list_applied(const struct state *state, const struct service *s,
-                                    struct arena *mem, uint32_t *ret_n)
+static struct applied_version *list_applied(const struct state *state, const struct service *s,
+                                            struct arena *mem, uint32_t *ret_n)
 {
     struct bytes id = ulid_bytes(&s->id);
-    struct applied *all = NULL, one;
+    struct applied_version *all = NULL, one;
 
     *ret_n = 0;
     for (const struct row *row = state_first(state, TABLE_ID_SPEC, id); row;
@@ -111,10 +111,10 @@ static struct applied *list_applied(const struct state *state, const struct serv
 }
 
 /* The specification that ran after version k was rolled back. Mirrors version_in_effect(). */
-static const struct service_spec *rollback_target(const struct applied *all, uint32_t k)
+static const struct service_spec *rollback_target(const struct applied_version *all, uint32_t k)
 {
     for (uint32_t j = k; j-- > 0;) {
-        if (!all[j].bad_stamp)
+        if (!all[j].rollback_stamp)
             return all[j].spec;
     }
     return all[k].spec;
@@ -128,16 +128,17 @@ static void add_service(struct edge_history *h, const struct catalog *c, const s
     struct arena mem = {0};
     struct row row;
     uint32_t n;
-    struct applied *all = list_applied(state, s, &mem, &n);
+    struct applied_version *all = list_applied(state, s, &mem, &n);
 
     for (uint32_t k = 0; k < n; k++) {
         change.stamp = all[k].stamp;
         change.command = all[k].command;
         add_spec_diff(h, change, ran, all[k].spec);
         ran = all[k].spec;
-        if (all[k].bad_stamp <= change.stamp || (k + 1 < n && all[k].bad_stamp >= all[k + 1].stamp))
+        if (all[k].rollback_stamp <= change.stamp ||
+            (k + 1 < n && all[k].rollback_stamp >= all[k + 1].stamp))
             continue;
-        change.stamp = all[k].bad_stamp;
+        change.stamp = all[k].rollback_stamp;
         change.command = (struct ulid){0};
         add_spec_diff(h, change, ran, rollback_target(all, k));
         ran = rollback_target(all, k);
@@ -160,7 +161,7 @@ void edge_history_archive(const struct catalog *c, struct turn *t, const struct 
     struct edge_history h = {0};
     struct buf value = {0};
 
-    if (members_feature(c->members) >= FEATURE_HEALTH && !service_is_alias(c, s))
+    if (members_feature_level(c->members) >= FEATURE_HEALTH && !service_is_alias(c, s))
         add_service(&h, c, t->state, s);
     if (h.count) {
         uint32_t n =

@@ -4,16 +4,16 @@
 
 #define CYCLE_ENDS ((size_t)3) /* names printed at each end of a long cycle */
 
-enum on_loss edges_on_loss(const struct service_spec *spec, uint32_t k)
+enum on_loss edges_loss_policy(const struct service_spec *spec, uint32_t k)
 {
     return k < spec->on_loss_n ? spec->on_loss[k] : ON_LOSS_IGNORE;
 }
 
-enum on_loss edges_on_loss_of(const struct service_spec *spec, struct bytes need)
+enum on_loss edges_find_loss_policy(const struct service_spec *spec, struct bytes need)
 {
     for (uint32_t k = 0; k < spec->needs_n; k++) {
         if (bytes_equal(spec->needs[k], need))
-            return edges_on_loss(spec, k);
+            return edges_loss_policy(spec, k);
     }
     return ON_LOSS_IGNORE;
 }
@@ -27,13 +27,13 @@ struct edge_view edges_at(const struct catalog *c, const struct service *from,
     e.to = catalog_find(c, e.name);
     if (e.optional)
         return e;
-    e.on_loss = edges_on_loss(spec, k);
-    e.held = e.to && graph_edge_state(c->graph, &from->id, &e.to->id) == GRAPH_HELD;
+    e.on_loss = edges_loss_policy(spec, k);
+    e.ignored = e.to && graph_edge_state(c->graph, &from->id, &e.to->id) == GRAPH_HELD;
     return e;
 }
 
-void edges_explain_held(struct buf *out, const struct catalog *c, const struct service *from,
-                        const struct service *to)
+void edges_explain_ignored(struct buf *out, const struct catalog *c, const struct service *from,
+                           const struct service *to)
 {
     struct arena mem = {0};
     struct graph_ids path = graph_cycle_path(c->graph, &from->id, &to->id, &mem);

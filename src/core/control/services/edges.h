@@ -12,7 +12,7 @@ struct edge_view {
     const struct service *to; /* NULL if no service has that name */
     enum on_loss on_loss;
     bool optional;
-    bool held; /* ignored, because it would close a cycle */
+    bool ignored; /* ignored, because it would close a cycle */
 };
 
 static inline uint32_t edges_count(const struct service_spec *spec) /* `spec` may be NULL */
@@ -23,11 +23,12 @@ static inline uint32_t edges_count(const struct service_spec *spec) /* `spec` ma
 /* Edge k of `spec`, which is any version of `from`. Needs come first, then wants. */
 struct edge_view edges_at(const struct catalog *c, const struct service *from,
                           const struct service_spec *spec, uint32_t k);
-enum on_loss edges_on_loss(const struct service_spec *spec, uint32_t k);           /* by index */
-enum on_loss edges_on_loss_of(const struct service_spec *spec, struct bytes need); /* by name */
+enum on_loss edges_loss_policy(const struct service_spec *spec, uint32_t k); /* by index */
+enum on_loss edges_find_loss_policy(const struct service_spec *spec,
+                                    struct bytes need); /* by name */
 
 /* Explains to the user why an edge is ignored: prints the cycle that it would close. */
-void edges_explain_held(struct buf *out, const struct catalog *c, const struct service *from,
-                        const struct service *to);
+void edges_explain_ignored(struct buf *out, const struct catalog *c, const struct service *from,
+                           const struct service *to);
 
 #endif

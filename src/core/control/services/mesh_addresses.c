@@ -75,7 +75,7 @@ static struct numbered *find_name(const struct mesh_addresses *m, struct bytes n
     return TREE_FIND(numbered_tree, (struct numbered_tree *)(uintptr_t)&m->names, &key);
 }
 
-void mesh_addresses_start(struct mesh_addresses *m, const struct event_start *start)
+void mesh_addresses_load(struct mesh_addresses *m, const struct event_start *start)
 {
     struct bytes prefix = bytes_str(ROW_PREFIX);
 
@@ -92,7 +92,7 @@ void mesh_addresses_start(struct mesh_addresses *m, const struct event_start *st
     }
 }
 
-uint16_t mesh_number(struct mesh_addresses *m, struct bytes name)
+uint16_t mesh_ensure_number(struct mesh_addresses *m, struct bytes name)
 {
     const struct numbered *known = find_name(m, name);
     uint32_t number = (uint32_t)(hash64(name) % MESH_NUMBERS) + 1;
@@ -109,28 +109,28 @@ uint16_t mesh_number(struct mesh_addresses *m, struct bytes name)
 
 static uint16_t caller_number(struct mesh_addresses *m, struct bytes caller, struct bytes service)
 {
-    struct buf both = {0};
+    struct buf name = {0};
 
-    buf_printf(&both, BYTES_FMT "%c" BYTES_FMT, BYTES_ARG(service), MESH_CALLED_BY,
+    buf_printf(&name, BYTES_FMT "%c" BYTES_FMT, BYTES_ARG(service), MESH_CALLED_BY,
                BYTES_ARG(caller));
-    struct numbered *general = find_name(m, buf_bytes(&both)) ? NULL : find_name(m, service);
+    struct numbered *general = find_name(m, buf_bytes(&name)) ? NULL : find_name(m, service);
 
     if (general) /* the mesh does not listen at the new address yet */
         general->listening = false;
-    uint16_t number = mesh_number(m, buf_bytes(&both));
+    uint16_t number = mesh_ensure_number(m, buf_bytes(&name));
 
-    buf_deinit(&both);
+    buf_deinit(&name);
     return number;
 }
 
-uint16_t mesh_number_for(struct mesh_addresses *m, const struct service_spec *service,
-                         struct bytes caller)
+uint16_t mesh_number_for_caller(struct mesh_addresses *m, const struct service_spec *service,
+                                struct bytes caller)
 {
     for (uint32_t i = 0; i < service->mesh.allow_n; i++) {
         if (bytes_equal(service->mesh.allow[i], caller))
             return caller_number(m, caller, service->name);
     }
-    return mesh_number(m, service->name);
+    return mesh_ensure_number(m, service->name);
 }
 
 static bool may_call(const struct mesh_spec *spec, struct bytes caller)
@@ -175,8 +175,8 @@ static uint32_t add_previous_callers(const struct mesh_addresses *m,
     return n;
 }
 
-const struct pair *mesh_callers(struct mesh_addresses *m, const struct service_spec *service,
-                                uint32_t *ret_n, struct arena *mem)
+const struct pair *mesh_list_callers(struct mesh_addresses *m, const struct service_spec *service,
+                                     uint32_t *ret_n, struct arena *mem)
 {
     const struct mesh_spec *spec = &service->mesh;
     struct pair *list =
@@ -232,7 +232,7 @@ struct bytes mesh_address_of(struct mesh_addresses *m, struct bytes name, struct
 {
     struct buf text = {0};
 
-    mesh_address_print(&text, mesh_number(m, name));
+    mesh_address_print(&text, mesh_ensure_number(m, name));
     struct bytes address = arena_bytes(mem, buf_bytes(&text));
 
     buf_deinit(&text);
@@ -244,7 +244,7 @@ bool mesh_has_number(const struct mesh_addresses *m, struct bytes name)
     return find_name(m, name) != NULL;
 }
 
-bool mesh_addresses_unsaved(const struct mesh_addresses *m)
+bool mesh_addresses_has_unsaved(const struct mesh_addresses *m)
 {
     return m->unsaved > 0;
 }

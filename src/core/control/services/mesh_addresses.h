@@ -21,21 +21,21 @@ struct mesh_addresses *mesh_addresses_new(void);
 void mesh_addresses_free(struct mesh_addresses *m);
 
 /* Loads the stored numbers. */
-void mesh_addresses_start(struct mesh_addresses *m, const struct event_start *start);
+void mesh_addresses_load(struct mesh_addresses *m, const struct event_start *start);
 /* Returns the name's number, 1 to MESH_NUMBERS, and assigns it on first use. Returns 0 if none is left. */
-uint16_t mesh_number(struct mesh_addresses *m, struct bytes name);
+uint16_t mesh_ensure_number(struct mesh_addresses *m, struct bytes name);
 /* The number at which `caller` reaches `service`. A caller on the service's allow list gets a dedicated address,
  * which identifies that caller. */
-uint16_t mesh_number_for(struct mesh_addresses *m, const struct service_spec *service,
-                         struct bytes caller);
-/* mesh_callers() returns the name and address of each allowed caller, and of MESH_OUTSIDE if the service has an
+uint16_t mesh_number_for_caller(struct mesh_addresses *m, const struct service_spec *service,
+                                struct bytes caller);
+/* mesh_list_callers() returns the name and address of each allowed caller, and of MESH_OUTSIDE if the service has an
  * ingress host name. Up to MESH_PREVIOUS_MAX addresses of previous callers follow, without a name if the caller is
  * no longer allowed. Allocates in `mem`. */
 #define MESH_OUTSIDE      "_in"
 #define MESH_PREVIOUS_MAX 64u
 #define MESH_CALLED_BY    '<' /* separator in SERVICE<CALLER; never part of a service name */
-const struct pair *mesh_callers(struct mesh_addresses *m, const struct service_spec *service,
-                                uint32_t *ret_n, struct arena *mem);
+const struct pair *mesh_list_callers(struct mesh_addresses *m, const struct service_spec *service,
+                                     uint32_t *ret_n, struct arena *mem);
 /* Applies a status report of this host's mesh. Returns true if mesh_address_is_ready() may have become true for a
  * service. */
 bool mesh_addresses_on_status(struct mesh_addresses *m, const struct mesh_status *status);
@@ -47,7 +47,7 @@ void mesh_address_print(struct buf *out, uint16_t number);
 struct bytes mesh_address_of(struct mesh_addresses *m, struct bytes name, struct arena *mem);
 bool mesh_has_number(const struct mesh_addresses *m, struct bytes name);
 /* Whether numbers were assigned since the last mesh_addresses_save(). */
-bool mesh_addresses_unsaved(const struct mesh_addresses *m);
+bool mesh_addresses_has_unsaved(const struct mesh_addresses *m);
 /* Iterates in order over the names that have a number. Start with an empty name. Returns an empty name at the end. */
 struct bytes mesh_addresses_next(const struct mesh_addresses *m, struct bytes name);
 /* Writes the rows of the unsaved numbers. */

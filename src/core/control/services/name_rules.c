@@ -13,9 +13,9 @@ static struct authority_verdict evaluate_role(const struct role_row *role,
 bool name_rules_is_bypassed(const struct role_row *role, struct bytes from, struct bytes to,
                             struct authority_verdict *ret)
 {
-    struct authority_verdict after = evaluate_role(role, authority_one(OBJECT_KIND_SERVICE, to));
+    struct authority_verdict after = evaluate_role(role, authority_object(OBJECT_KIND_SERVICE, to));
 
-    *ret = evaluate_role(role, authority_one(OBJECT_KIND_SERVICE, from));
+    *ret = evaluate_role(role, authority_object(OBJECT_KIND_SERVICE, from));
     if (!ret->role.len || !ret->rule.on.name.len)
         return false;
     if (ret->rule.may == ACCESS_RIGHT_DENY)

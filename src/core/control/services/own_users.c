@@ -7,7 +7,7 @@
 
 struct used_ids {
     struct buf ids; /* array of uint32_t */
-    bool is_read;
+    bool loaded;
 };
 
 static bool has_default_user(const struct service_spec *spec)
@@ -15,7 +15,7 @@ static bool has_default_user(const struct service_spec *spec)
     return !spec->user.len && !spec->container.image.len;
 }
 
-static bool may_have_own(const struct service_spec *spec)
+static bool may_have_own_user(const struct service_spec *spec)
 {
     return has_default_user(spec) || own_users_is_auto(spec);
 }
@@ -32,7 +32,7 @@ static void load_used_ids(struct used_ids *used, const struct catalog *c)
         if (spec && spec->own_user)
             buf_append(&used->ids, &spec->own_user, sizeof(spec->own_user));
     }
-    used->is_read = true;
+    used->loaded = true;
 }
 
 static bool is_free(const struct used_ids *used, uint32_t id)
@@ -47,7 +47,7 @@ static bool is_free(const struct used_ids *used, uint32_t id)
 static uint32_t allocate_id(struct used_ids *used, const struct catalog *c, struct rng *rng,
                             uint32_t id)
 {
-    if (!used->is_read)
+    if (!used->loaded)
         load_used_ids(used, c);
     while (!is_free(used, id))
         id = OWN_USER_FIRST + (uint32_t)rng_below(rng, OWN_USER_COUNT);
@@ -81,7 +81,7 @@ void own_users_assign(const struct catalog *c, struct rng *rng, struct service_s
 
     for (uint32_t k = 0; k < n; k++) {
         struct service_spec *spec = &specs[k];
-        const struct service *s = catalog_named(c, spec->name);
+        const struct service *s = catalog_find_current(c, spec->name);
         const struct service_spec *current = s ? service_spec(c, s) : NULL;
         /* A batch step passes through here a second time, without its caller and with the id from the first pass. */
         uint32_t given = limited ? 0 : spec->own_user;
@@ -91,7 +91,8 @@ void own_users_assign(const struct catalog *c, struct rng *rng, struct service_s
         spec->own_user = 0;
         if (current)
             spec->own_user = own_users_inherit(current, spec);
-        if (!spec->own_user && may_have_own(spec) && (limited || given || own_users_is_auto(spec)))
+        if (!spec->own_user && may_have_own_user(spec) &&
+            (limited || given || own_users_is_auto(spec)))
             spec->own_user = allocate_id(&used, c, rng, given);
     }
     buf_deinit(&used.ids);
@@ -99,21 +100,21 @@ void own_users_assign(const struct catalog *c, struct rng *rng, struct service_s
 
 uint32_t own_users_inherit(const struct service_spec *current, const struct service_spec *next)
 {
-    return current->own_user && may_have_own(next) ? current->own_user : next->own_user;
+    return current->own_user && may_have_own_user(next) ? current->own_user : next->own_user;
 }
 
 bool own_users_is_shared(const struct service_spec *spec)
 {
-    return has_default_user(spec) && !spec->own_user && !own_user_builtin(spec->name);
+    return has_default_user(spec) && !spec->own_user && !own_user_builtin_id(spec->name);
 }
 
-struct bytes own_users_text(const struct service_spec *spec, struct arena *mem)
+struct bytes own_users_format(const struct service_spec *spec, struct arena *mem)
 {
     uint32_t id = spec->own_user;
 
     /* Derived from the name, so that it also applies to specifications stored by an earlier release. */
     if (!id && has_default_user(spec))
-        id = own_user_builtin(spec->name);
+        id = own_user_builtin_id(spec->name);
     return id ? bytes_str(arena_printf(mem, "%" PRIu32 ":%" PRIu32, id, id))
               : arena_bytes(mem, spec->user);
 }

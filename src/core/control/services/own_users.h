@@ -28,6 +28,6 @@ uint32_t own_users_inherit(const struct service_spec *current, const struct serv
 bool own_users_is_shared(const struct service_spec *spec);
 
 /* The user that the instances run as, as a string for effects; empty for the default. Allocated in `mem`. */
-struct bytes own_users_text(const struct service_spec *spec, struct arena *mem);
+struct bytes own_users_format(const struct service_spec *spec, struct arena *mem);
 
 #endif

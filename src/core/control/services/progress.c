@@ -36,12 +36,12 @@ static bool is_current(const struct catalog *c, const struct service *s, const s
 static bool has_succeeded(const struct catalog *c, const struct instance *i)
 {
     const struct service_spec *spec =
-        i->succeeded && instance_done(i) ? service_spec(c, i->service) : NULL;
+        i->succeeded && instance_is_done(i) ? service_spec(c, i->service) : NULL;
     struct slot slot = instance_slot(i);
 
     if (spec && spec->stack.name.len && !i->service->job)
         return slot_best_instance(c, i->service, &slot) == NULL;
-    return i->succeeded && instance_done(i);
+    return i->succeeded && instance_is_done(i);
 }
 
 static bool is_healthy(const struct catalog *c, const struct instance *i)
@@ -72,7 +72,7 @@ static bool is_healthy_and_wanted(const struct catalog *c, const struct service 
     return service_wants_slot(c, s, &slot) && is_healthy(c, i);
 }
 
-uint32_t progress_healthy(const struct catalog *c, const struct service *s)
+uint32_t progress_count_healthy(const struct catalog *c, const struct service *s)
 {
     uint32_t healthy = 0;
     struct instance *i;
@@ -128,7 +128,7 @@ static bool is_completed(const struct catalog *c, const struct placement *p)
 {
     const struct instance *i = catalog_placed_instance(c, p);
 
-    return i && i->succeeded && instance_done(i);
+    return i && i->succeeded && instance_is_done(i);
 }
 
 void progress_compute(const struct catalog *c, const struct service *s, struct progress *ret)
@@ -136,9 +136,9 @@ void progress_compute(const struct catalog *c, const struct service *s, struct p
     struct placement *p;
     uint32_t placed = 0;
 
-    *ret = (struct progress){.wanted = service_wanted(c, s)};
+    *ret = (struct progress){.wanted = service_wanted_count(c, s)};
     count_healthy(c, s, ret);
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(s))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         if (!service_wants_slot(c, s, &p->slot) || ulid_is_zero(&p->row.node) ||
             (!node_is_alive(c, &p->row.node) && !placement_is_responding(c, p) &&
@@ -157,10 +157,10 @@ void progress_compute(const struct catalog *c, const struct service *s, struct p
     ret->lost = ret->wanted > placed ? ret->wanted - placed : 0;
 }
 
-bool progress_settled(const struct catalog *c, const struct service *s, const struct progress *p)
+bool progress_is_settled(const struct catalog *c, const struct service *s, const struct progress *p)
 {
     if (s->job)
-        return service_spec(c, s)->job.kind != JOB_KIND_ONCE || service_succeeded(s);
+        return service_spec(c, s)->job.kind != JOB_KIND_ONCE || service_has_succeeded(s);
     return p->updated == p->wanted &&
-           service_running(c, s) + service_count_done(s, /* succeeded= */ true) == p->wanted;
+           service_count_running(c, s) + service_count_done(s, /* succeeded= */ true) == p->wanted;
 }

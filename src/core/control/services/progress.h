@@ -24,7 +24,7 @@ struct progress {
 
 void progress_compute(const struct catalog *c, const struct service *s, struct progress *ret);
 /* Counts only the healthy slots. Cheaper than progress_compute(). */
-uint32_t progress_healthy(const struct catalog *c, const struct service *s);
+uint32_t progress_count_healthy(const struct catalog *c, const struct service *s);
 /* progress_rank() returns an instance's position among the healthy but outdated instances: 0 for `next`. */
 #define PROGRESS_NO_RANK (UINT32_MAX / 2) /* the instance is not among them */
 uint32_t progress_rank(const struct catalog *c, const struct service *s,
@@ -36,7 +36,8 @@ static inline bool progress_is_last_healthy(const struct progress *p)
 }
 
 /* Whether the service has converged on its desired state, with no surplus instances. */
-bool progress_settled(const struct catalog *c, const struct service *s, const struct progress *p);
+bool progress_is_settled(const struct catalog *c, const struct service *s,
+                         const struct progress *p);
 
 kith_time min_up_us(const struct service_spec *spec);
 

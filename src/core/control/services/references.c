@@ -61,13 +61,13 @@ static const char *find_field_using(const struct service_spec *spec, struct byte
     return NULL;
 }
 
-bool references_have(const struct service_spec *spec, struct bytes name)
+bool references_use_name(const struct service_spec *spec, struct bytes name)
 {
     return find_field_using(spec, name) != NULL;
 }
 
-const struct service *references_holder(const struct catalog *c, struct bytes name,
-                                        const char **ret_key)
+const struct service *references_find_user(const struct catalog *c, struct bytes name,
+                                           const char **ret_key)
 {
     const struct service *s;
 
@@ -80,8 +80,8 @@ const struct service *references_holder(const struct catalog *c, struct bytes na
     return NULL;
 }
 
-const struct service_spec *references_spec(const struct catalog *c, const struct service *s,
-                                           struct arena *mem)
+const struct service_spec *references_display_spec(const struct catalog *c, const struct service *s,
+                                                   struct arena *mem)
 {
     const struct service_spec *spec = service_spec(c, s);
     struct service_spec *named = spec ? arena_alloc(mem, sizeof(*named)) : NULL;
@@ -97,7 +97,7 @@ bool references_same_service(const struct catalog *c, struct bytes a, struct byt
 {
     const struct service *s = c->renamed.count ? catalog_find(c, a) : NULL;
 
-    const struct service *named = catalog_named(c, b);
+    const struct service *named = catalog_find_current(c, b);
     const struct service_spec *spec = named ? service_spec(c, named) : NULL;
 
     if (spec && spec->stack.name.len) /* its data has a separate name */
@@ -105,10 +105,10 @@ bool references_same_service(const struct catalog *c, struct bytes a, struct byt
     return bytes_equal(a, b) || (s && s == catalog_find(c, b));
 }
 
-struct bytes references_nearest(const struct catalog *c, struct bytes name, struct arena *mem)
+struct bytes references_suggest_name(const struct catalog *c, struct bytes name, struct arena *mem)
 {
     struct arena scratch = {0};
-    const char **names = arena_array(&scratch, c->known, sizeof(*names));
+    const char **names = arena_array(&scratch, c->known_n, sizeof(*names));
     const struct service *s;
     size_t count = 0;
 
@@ -117,7 +117,7 @@ struct bytes references_nearest(const struct catalog *c, struct bytes name, stru
         if (s->known)
             names[count++] = arena_str(&scratch, s->row.name);
     }
-    const char *near = nearest(name, names, count);
+    const char *near = nearest_word(name, names, count);
     struct bytes ret = near ? arena_bytes(mem, bytes_str(near)) : (struct bytes){0};
 
     arena_deinit(&scratch);

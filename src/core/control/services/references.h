@@ -18,24 +18,24 @@ struct reference {
 
 /* Iterates over the references. Start with `*at` set to 0. Returns false at the end. */
 bool references_next(const struct service_spec *spec, uint32_t *at, struct reference *ret);
-bool references_have(const struct service_spec *spec, struct bytes name);
+bool references_use_name(const struct service_spec *spec, struct bytes name);
 
 /* Finds a service that would break if `name` were reassigned: it refers to the name, runs under it, or stores its
  * data under it. *ret_key is set to the field concerned. Returns NULL if there is none. Scans all services. */
-const struct service *references_holder(const struct catalog *c, struct bytes name,
-                                        const char **ret_key);
+const struct service *references_find_user(const struct catalog *c, struct bytes name,
+                                           const char **ret_key);
 
 /* For display: a copy of the specification with the service's current name, which differs from the stored name after
  * a rename. Allocated in `mem`; NULL if there is no specification. */
-const struct service_spec *references_spec(const struct catalog *c, const struct service *s,
-                                           struct arena *mem);
+const struct service_spec *references_display_spec(const struct catalog *c, const struct service *s,
+                                                   struct arena *mem);
 
 /* Whether the names are equal or belong to the same service. If `b` is a service of a stack, `a` is compared with
  * its data name instead. */
 bool references_same_service(const struct catalog *c, struct bytes a, struct bytes b);
 
 /* Suggests the service name that is closest to a mistyped name. Allocated in `mem`; empty if none is close. */
-struct bytes references_nearest(const struct catalog *c, struct bytes name, struct arena *mem);
+struct bytes references_suggest_name(const struct catalog *c, struct bytes name, struct arena *mem);
 
 /* The service whose slots store their data under this name (spec_data_dir()), or NULL. */
 const struct service *references_data_owner(const struct catalog *c, struct bytes data_name);

@@ -37,7 +37,7 @@ void slot_address_print(struct buf *out, const struct catalog *c, const struct s
     uint32_t number;
     struct bytes name;
 
-    if (!variable_slot(which, &number, &name))
+    if (!variable_parse_slot(which, &number, &name))
         return;
     struct slot slot = slot_ordinal(number);
     const struct placement *p = s ? catalog_placement(s, &slot) : NULL;

@@ -70,8 +70,8 @@ static const struct service_spec *spec_of(const struct catalog *c, struct bytes 
 static void add_mesh(struct buf *out, const struct values *v, struct bytes service)
 {
     const struct service_spec *spec = spec_of(v->catalog, service);
-    uint16_t number =
-        spec ? mesh_number_for(v->mesh, spec, v->service) : mesh_number(v->mesh, service);
+    uint16_t number = spec ? mesh_number_for_caller(v->mesh, spec, v->service)
+                           : mesh_ensure_number(v->mesh, service);
 
     if (v->mesh_ipv4 && number)
         buf_printf(out, "%s:%u", ipv4_text(v->mesh_ipv4).s, number);
@@ -81,9 +81,9 @@ static void add_mesh(struct buf *out, const struct values *v, struct bytes servi
 
 static void add_token(struct buf *out, const struct values *v)
 {
-    struct bearer_secret secret = bearer_of_instance(v->token_key, &v->instance, v->token_ms);
+    struct bearer_secret secret = bearer_derive_secret(v->token_key, &v->instance, v->token_ms);
 
-    bearer_print(out, v->place, &secret);
+    bearer_print(out, v->token_origin, &secret);
 }
 
 /* Returns false if this module does not resolve the variable. */
@@ -167,7 +167,7 @@ struct walk {
     const struct service_spec *spec;
     kith_time now_us;
     kith_time *at_us;
-    bool settled;
+    bool stable;
     struct buf *out; /* receives the values to hash; NULL to compute only `stable` */
     bool files;      /* walk only the files and the container's hosts entries */
 };
@@ -185,9 +185,9 @@ static bool is_needed(const struct service_spec *spec, struct bytes service)
  * without a serving instance. */
 static bool counts_as_absent(struct walk *w, const struct service *s)
 {
-    if (!s || !service_wanted(w->catalog, s))
+    if (!s || !service_wanted_count(w->catalog, s))
         return true;
-    if (service_serving(w->catalog, s))
+    if (service_count_serving(w->catalog, s))
         return false;
     kith_time at_us = s->healthy_changed_us + VALUES_ABSENT_AFTER;
 
@@ -207,10 +207,10 @@ static void walk_endpoint(struct walk *w, struct bytes service)
         buf_byte(w->out, '\n');
         return;
     }
-    if (s && service_ready(w->catalog, s, w->now_us, w->at_us))
+    if (s && service_is_ready(w->catalog, s, w->now_us, w->at_us))
         return;
     if (is_needed(w->spec, service) || !counts_as_absent(w, s))
-        w->settled = false;
+        w->stable = false;
 }
 
 /* A caller's mesh address for a service changes when the caller is put on its allow list. */
@@ -288,22 +288,22 @@ uint64_t values_files_hash(const struct catalog *c, const struct service_spec *s
     return hash_values(c, spec, /* files= */ true);
 }
 
-static bool are_settled(struct walk w)
+static bool are_stable(struct walk w)
 {
-    w.settled = true;
+    w.stable = true;
     walk_spec(&w, w.spec);
-    return w.settled;
+    return w.stable;
 }
 
-bool values_settled(const struct catalog *c, const struct service_spec *spec, kith_time now_us,
-                    kith_time *at_us)
+bool values_are_stable(const struct catalog *c, const struct service_spec *spec, kith_time now_us,
+                       kith_time *at_us)
 {
-    return are_settled((struct walk){.catalog = c, .spec = spec, .now_us = now_us, .at_us = at_us});
+    return are_stable((struct walk){.catalog = c, .spec = spec, .now_us = now_us, .at_us = at_us});
 }
 
-bool values_files_settled(const struct catalog *c, const struct service_spec *spec,
-                          kith_time now_us, kith_time *at_us)
+bool values_files_are_stable(const struct catalog *c, const struct service_spec *spec,
+                             kith_time now_us, kith_time *at_us)
 {
-    return are_settled(
+    return are_stable(
         (struct walk){.catalog = c, .spec = spec, .now_us = now_us, .at_us = at_us, .files = true});
 }

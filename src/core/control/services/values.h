@@ -22,11 +22,11 @@ struct values {
     uint32_t mesh_ipv4;
     const struct catalog *catalog;
     struct mesh_addresses *mesh;
-    const struct key32 *bus;           /* from bus_keys_derive() */
-    const struct bearer_origin *place; /* for ${token} */
-    const struct key32 *token_key;     /* for ${token}; may be NULL */
-    int64_t token_ms;                  /* for ${token}: identifies the instance's start */
-    struct bytes service;              /* the service's name */
+    const struct key32 *bus;                  /* from bus_keys_derive() */
+    const struct bearer_origin *token_origin; /* for ${token} */
+    const struct key32 *token_key;            /* for ${token}; may be NULL */
+    int64_t token_ms;                         /* for ${token}: identifies the instance's start */
+    struct bytes service;                     /* the service's name */
     struct bytes addr;
     const struct bound_port *ports;
     uint32_t ports_n;
@@ -45,13 +45,13 @@ struct bytes values_resolve(const struct values *v, struct bytes text, struct ar
 uint64_t values_hash(const struct catalog *c, const struct service_spec *spec);
 /* Whether these endpoints are stable: each needed service is ready, and each wanted service is ready or counts as
  * absent. If only a timeout is pending, lowers *at_us to its expiry. */
-bool values_settled(const struct catalog *c, const struct service_spec *spec, kith_time now_us,
-                    kith_time *at_us);
+bool values_are_stable(const struct catalog *c, const struct service_spec *spec, kith_time now_us,
+                       kith_time *at_us);
 
 /* Like the two functions above, for the variables in files and a container's hosts file (rendering.h). Changes to
  * these cause no restart. */
 uint64_t values_files_hash(const struct catalog *c, const struct service_spec *spec);
-bool values_files_settled(const struct catalog *c, const struct service_spec *spec,
-                          kith_time now_us, kith_time *at_us);
+bool values_files_are_stable(const struct catalog *c, const struct service_spec *spec,
+                             kith_time now_us, kith_time *at_us);
 
 #endif

@@ -22,13 +22,13 @@ static bool read_key(struct key32 *ret, const struct context *c, const struct st
     return true;
 }
 
-struct stack_key bundles_key(const struct context *c, struct turn *t, const struct stack_row *row,
-                             struct arena *mem)
+struct stack_key bundles_choose_key(const struct context *c, struct turn *t,
+                                    const struct stack_row *row, struct arena *mem)
 {
     struct stack_key key = {.name = row->key};
     struct secret_row secret;
 
-    if (row->key.len && keyring_secret(&secret, t->state, row->key) &&
+    if (row->key.len && keyring_read_secret(&secret, t->state, row->key) &&
         secret.generation == row->key_generation && read_key(&key.key, c, t->state, row->key, mem))
         return key;
     struct ulid id = turn_ulid(t);
@@ -48,10 +48,10 @@ bool bundles_store_key(const struct context *c, struct turn *t, const struct sta
     struct key32 value_key;
 
     keys_mac(&value_key, value, "kith stack key's key", key->name);
-    struct secret_row secret = {.value = sealed_value(key->name, value, &value_key, &mem),
+    struct secret_row secret = {.value = sealed_value_make(key->name, value, &value_key, &mem),
                                 .set_ms = t->wall_us / KITH_MS};
     bool stored = sealing_put(c, t, key->name, secret, &value_key) == 0 &&
-                  keyring_secret(&secret, t->state, key->name);
+                  keyring_read_secret(&secret, t->state, key->name);
 
     row->key = key->name;
     row->key_generation = secret.generation;
@@ -72,7 +72,8 @@ void bundles_delete_keys(struct turn *t, struct bytes stack)
     arena_deinit(&mem);
 }
 
-static void bundle_key(struct key32 *ret, const struct key32 *stack_key, const struct ulid *nonce)
+static void derive_bundle_key(struct key32 *ret, const struct key32 *stack_key,
+                              const struct ulid *nonce)
 {
     keys_mac(ret, bytes_of(stack_key->b, sizeof(stack_key->b)), "kith bundle", ulid_bytes(nonce));
 }
@@ -87,9 +88,9 @@ bool bundles_seal(struct sealed_bundle *ret, struct turn *t, const struct stack_
     bool fits = plain.len <= SEALED_BUNDLE_MAX;
 
     *ret = (struct sealed_bundle){.key = key->name, .nonce = turn_ulid(t)};
-    bundle_key(&one_time_key, &key->key, &ret->nonce);
+    derive_bundle_key(&one_time_key, &key->key, &ret->nonce);
     if (fits)
-        ret->value = sealed_value(stack, buf_bytes(&plain), &one_time_key, mem);
+        ret->value = sealed_value_make(stack, buf_bytes(&plain), &one_time_key, mem);
     keys_wipe(&one_time_key, sizeof(one_time_key));
     keys_wipe(plain.data, plain.len);
     buf_deinit(&plain);
@@ -108,7 +109,7 @@ const char *bundles_open(struct bundle *ret, const struct context *c, const stru
         return NULL;
     if (!read_key(&stack_key, c, state, spec->sealed.key, mem))
         return "this host does not have the stack's key yet: a host that has it must be up";
-    bundle_key(&one_time_key, &stack_key, &spec->sealed.nonce);
+    derive_bundle_key(&one_time_key, &stack_key, &spec->sealed.nonce);
     bool opens =
         sealed_value_open(&plain, spec->stack.name, spec->sealed.value, &one_time_key, mem) &&
         bundle_decode(ret, plain, mem, &err) == 0;

@@ -19,8 +19,8 @@ struct stack_key {
 
 /* Returns the key for new bundles of a stack: the key in `row` if it is still valid, otherwise a fresh key. The
  * caller must wipe it. Writes no rows. */
-struct stack_key bundles_key(const struct context *c, struct turn *t, const struct stack_row *row,
-                             struct arena *mem);
+struct stack_key bundles_choose_key(const struct context *c, struct turn *t,
+                                    const struct stack_row *row, struct arena *mem);
 /* Stores a fresh key, and records it in *row. Returns false if this host cannot write now. */
 bool bundles_store_key(const struct context *c, struct turn *t, const struct stack_key *key,
                        struct stack_row *row);

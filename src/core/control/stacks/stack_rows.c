@@ -67,8 +67,8 @@ void stack_row_delete(struct context *c, struct turn *t, enum stack_row_kind kin
     arena_deinit(&mem);
 }
 
-struct stack_names stack_owned(const struct state *state, enum stack_row_kind kind,
-                               struct bytes stack, struct arena *mem)
+struct stack_names stack_list_owned(const struct state *state, enum stack_row_kind kind,
+                                    struct bytes stack, struct arena *mem)
 {
     struct bytes prefix = key_of(kind, bytes_str(""), mem);
     struct stack_names ret = {0};

@@ -39,8 +39,8 @@ struct stack_names {
 };
 
 /* The names of this kind that a stack owns. With an empty `stack`, those of all stacks. */
-struct stack_names stack_owned(const struct state *state, enum stack_row_kind kind,
-                               struct bytes stack, struct arena *mem);
+struct stack_names stack_list_owned(const struct state *state, enum stack_row_kind kind,
+                                    struct bytes stack, struct arena *mem);
 
 /* The name that a service's slots keep their data under. No service outside a stack can have it. */
 struct bytes stack_data_name(struct bytes service, const struct ulid *stack_id, struct arena *mem);

@@ -23,7 +23,7 @@ static struct dependency_state get_dependency_state(const struct catalog *c,
         if (!is_current(i, row, &s->row.spec))
             continue;
         state.started |= i->done || (instance_is_running(c, i) && row->pid);
-        state.healthy |= instance_healthy(c, i);
+        state.healthy |= instance_is_healthy(c, i);
         state.failed |= (i->done && !i->succeeded) || i->state == INSTANCE_STATE_FAILED ||
                         i->state == INSTANCE_STATE_UNHEALTHY;
     }
@@ -33,21 +33,21 @@ static struct dependency_state get_dependency_state(const struct catalog *c,
 
 static bool has_completed(const struct catalog *c, const struct service *s)
 {
-    struct ulid applied = service_applied(s);
+    struct ulid applied = service_applied_version(s);
 
     if (!ulid_equal(&applied, &s->row.spec)) /* rolled back: the applied version did not complete */
         return false;
-    return s->job ? service_succeeded(s)
-                  : service_count_done(s, /* succeeded= */ true) >= service_wanted(c, s);
+    return s->job ? service_has_succeeded(s)
+                  : service_count_done(s, /* succeeded= */ true) >= service_wanted_count(c, s);
 }
 
 static bool is_satisfied(const struct catalog *c, const struct start_dependency *d)
 {
     const struct service *s = catalog_find(c, d->service);
 
-    if (!s || !service_active(c, s))
+    if (!s || !service_is_active(c, s))
         return d->optional;
-    if (!s->job && !service_wanted(c, s))
+    if (!s->job && !service_wanted_count(c, s))
         return true;
     struct dependency_state state = get_dependency_state(c, s);
 
@@ -58,8 +58,8 @@ static bool is_satisfied(const struct catalog *c, const struct start_dependency 
     return s->job || (d->condition == START_CONDITION_HEALTHY ? state.healthy : state.started);
 }
 
-const struct start_dependency *start_order_unmet(const struct catalog *c,
-                                                 const struct service_spec *spec)
+const struct start_dependency *start_order_find_unmet(const struct catalog *c,
+                                                      const struct service_spec *spec)
 {
     for (uint32_t k = 0; k < spec->depends_on_n; k++) {
         if (!is_satisfied(c, &spec->depends_on[k]))
@@ -86,7 +86,7 @@ bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
     return begun;
 }
 
-const char *start_order_goal(enum start_condition condition)
+const char *start_order_goal_text(enum start_condition condition)
 {
     return condition == START_CONDITION_HEALTHY     ? "to become healthy"
            : condition == START_CONDITION_COMPLETED ? "to complete"

@@ -10,17 +10,17 @@
 #include "core/control/catalog/service_status.h"
 
 /* After a host has booted, its instances wait for their dependencies at most this long. */
-#define START_ORDER_COLD (2 * KITH_MIN)
+#define START_ORDER_BOOT_WAIT (2 * KITH_MIN)
 
 /* The first dependency whose condition is not met, or NULL. */
-const struct start_dependency *start_order_unmet(const struct catalog *c,
-                                                 const struct service_spec *spec);
+const struct start_dependency *start_order_find_unmet(const struct catalog *c,
+                                                      const struct service_spec *spec);
 
 /* Whether an instance other than `self` (may be NULL) has started with this version since the last restart command. */
 bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
                            const struct ulid *self);
 
 /* "to start", "to become healthy" or "to complete". */
-const char *start_order_goal(enum start_condition condition);
+const char *start_order_goal_text(enum start_condition condition);
 
 #endif

@@ -33,19 +33,19 @@ static enum backup_state state_of(const struct listing *l, const struct service 
         return BACKUP_STATE_OVERDUE;
     if (status->activity == BACKUP_ACTIVITY_SAVING)
         return BACKUP_STATE_RUNNING;
-    return backup_is_elsewhere(s, backup, status) ? BACKUP_STATE_PENDING : BACKUP_STATE_OK;
+    return backup_is_new_repository(s, backup, status) ? BACKUP_STATE_PENDING : BACKUP_STATE_OK;
 }
 
 static struct bytes message_of(struct listing *l, const struct service *s,
                                const struct backup_status_row *status)
 {
     const struct service_spec *spec = service_spec(&l->c->catalog, s);
-    const struct mount_spec *path = hold_host_path(spec);
+    const struct mount_spec *path = hold_find_host_path(spec);
     const char *text = NULL;
 
     if (status->message.len || !spec->backup)
         return spec->backup ? status->message : (struct bytes){0};
-    if (status->saved_ms && backup_is_elsewhere(s, spec->backup, status))
+    if (status->saved_ms && backup_is_new_repository(s, spec->backup, status))
         text =
             "the last backup is at the former target, or under the former name, which --from reads";
     else if (path)
@@ -53,7 +53,7 @@ static struct bytes message_of(struct listing *l, const struct service *s,
                             BYTES_ARG(path->host));
     else if (!status->saved_ms && status->activity == BACKUP_ACTIVITY_IDLE)
         text = "the first backup waits for a healthy instance, and for that of the first slot";
-    return wire_text_make(&l->mem, bytes_str(text ? text : ""), BACKUP_INFO_MESSAGE_MAX);
+    return wire_text_sanitize(&l->mem, bytes_str(text ? text : ""), BACKUP_INFO_MESSAGE_MAX);
 }
 
 static struct backup_info describe_backup(struct listing *l, const struct service *s,
@@ -89,7 +89,7 @@ static struct backup_info describe_backup(struct listing *l, const struct servic
 static void add_service(struct listing *l, const struct service *s, bool is_named)
 {
     const struct backup_scope *scopes;
-    uint32_t n = backup_scopes(&scopes, &l->c->catalog, s, &l->mem);
+    uint32_t n = backup_list_scopes(&scopes, &l->c->catalog, s, &l->mem);
     struct backup_info info = {.service = s->row.name,
                                .message = bytes_str("the service has no data yet")};
 
@@ -140,7 +140,7 @@ void backup_list_respond(const struct context *c, struct turn *t, const struct i
     const struct service *s;
 
     if (get_backups_decode(&request, in->payload, &l.mem, &err) != 0) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     } else if (!request.service.len) {
         SERVICES_FOREACH(s, &c->catalog)
         {
@@ -182,7 +182,7 @@ struct backup_metrics backup_list_metrics(const struct context *c, const struct 
 {
     struct arena mem = {0};
     const struct backup_scope *scopes;
-    uint32_t n = backup_scopes(&scopes, &c->catalog, s, &mem);
+    uint32_t n = backup_list_scopes(&scopes, &c->catalog, s, &mem);
     struct backup_metrics ret = {.service = s->row.name, .complete = n > 0};
 
     for (uint32_t k = 0; k < n && ret.complete; k++) {

@@ -7,16 +7,17 @@
 static const char *open_secret(struct bytes *ret, const struct context *c, const struct turn *t,
                                struct bytes name, struct arena *mem)
 {
-    const char *why = label_ok(name) ? sealing_open(ret, c, t->state, name, mem) : "is not valid";
+    const char *why =
+        label_is_valid(name) ? sealing_open(ret, c, t->state, name, mem) : "is not valid";
 
     return why ? arena_printf(mem, "it needs the secret " BYTES_FMT ", which %s", BYTES_ARG(name),
                               why)
                : NULL;
 }
 
-const char *backup_order_open(struct backup_order *order, const struct context *c,
-                              const struct turn *t, const struct backup_source *source,
-                              struct arena *mem)
+const char *backup_order_set_source(struct backup_order *order, const struct context *c,
+                                    const struct turn *t, const struct backup_source *source,
+                                    struct arena *mem)
 {
     const char *why = open_secret(&order->password, c, t, source->password, mem);
 
@@ -39,7 +40,7 @@ static bool collect_secret_name(void *arg, const struct spec_value *value)
     struct secret_names *all = arg;
 
     if (value->field->rule.needs != WIRE_NEEDS_SECRET || value->owner == all->backup ||
-        !value->text || !label_ok(*value->text))
+        !value->text || !label_is_valid(*value->text))
         return true;
     for (uint32_t k = 0; k < all->count; k++) {
         if (bytes_equal(all->items[k].name, *value->text))
@@ -83,7 +84,7 @@ void backup_order_send(struct turn *t, const struct backup_order *order, uint64_
 
     backup_order_encode(&encoded, order);
     effects_add(t->out, &(struct effect){.kind = EFFECT_DATA_BACKUP,
-                                         .wait = state_unstored(t->state),
+                                         .wait = state_unstored_token(t->state),
                                          .data_backup = {.number = number,
                                                          .workspace = order->workspace,
                                                          .order = buf_bytes(&encoded)}});
@@ -94,7 +95,7 @@ void backup_order_send(struct turn *t, const struct backup_order *order, uint64_
 void backup_order_cancel(struct turn *t, struct bytes workspace)
 {
     effects_add(t->out, &(struct effect){.kind = EFFECT_DATA_BACKUP,
-                                         .wait = state_unstored(t->state),
+                                         .wait = state_unstored_token(t->state),
                                          .data_backup.workspace = workspace});
 }
 

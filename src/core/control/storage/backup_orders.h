@@ -6,10 +6,10 @@
 
 /* Fills in the repository, its password and its credentials, in `mem`. Returns an error message if a secret cannot
  * be decrypted, otherwise NULL. */
-const char *backup_order_open(struct backup_order *order, const struct context *c,
-                              const struct turn *t, const struct backup_source *source,
-                              struct arena *mem);
-/* Like backup_order_open(), for the secrets that the service uses. */
+const char *backup_order_set_source(struct backup_order *order, const struct context *c,
+                                    const struct turn *t, const struct backup_source *source,
+                                    struct arena *mem);
+/* Like backup_order_set_source(), for the secrets that the service uses. */
 const char *backup_order_add_secrets(struct backup_order *order, const struct context *c,
                                      const struct turn *t, const struct service_spec *spec,
                                      struct arena *mem);

@@ -38,7 +38,7 @@ struct backup_run {
     char workspace[2 * ULID_TEXT_LEN + 2];
     bool wanted;
     enum step step;
-    uint64_t number;        /* identifies the running task; 0 if none */
+    uint64_t task_id;       /* identifies the running task; 0 if none */
     struct buf why, result; /* error and result of the last task */
     kith_time began_us;
     uint64_t inputs_hash; /* hash_inputs() at the start; 0 if resumed after a daemon restart */
@@ -148,7 +148,7 @@ static bool write_status(struct visit *v, enum backup_activity activity)
 
 static struct bytes make_status_text(const struct visit *v, const char *text)
 {
-    return wire_text_make(v->mem, bytes_str(text), BACKUP_STATUS_ROW_RESULT_MAX);
+    return wire_text_sanitize(v->mem, bytes_str(text), BACKUP_STATUS_ROW_RESULT_MAX);
 }
 
 static void add_journal_entry(const struct visit *v, const char *what, const char *text)
@@ -211,13 +211,13 @@ static void send_order(struct visit *v, enum step step, const struct backup_orde
     if (error) {
         fail_run(v, error);
     } else {
-        v->run->number = ++v->c->transfers;
-        backup_order_send(v->t, order, v->run->number);
+        v->run->task_id = ++v->c->last_transfer_id;
+        backup_order_send(v->t, order, v->run->task_id);
     }
     backup_order_wipe(order);
 }
 
-static struct backup_result result_of(const struct visit *v)
+static struct backup_result decode_result(const struct visit *v)
 {
     struct backup_result result;
     struct wire_error err;
@@ -245,10 +245,10 @@ static uint64_t hash_inputs(const struct visit *v)
 
 static void begin_run(struct visit *v, enum step step, enum backup_activity activity)
 {
-    if (v->run->number) /* a restore does not wait for a backup */
+    if (v->run->task_id) /* a restore does not wait for a backup */
         backup_order_cancel(v->t, bytes_str(v->run->workspace));
     release_lock(v->locals, v->c, v->t, v->run);
-    v->run->number = 0;
+    v->run->task_id = 0;
     v->run->step = step;
     v->run->began_us = v->t->now_us;
     v->run->inputs_hash = hash_inputs(v);
@@ -257,7 +257,7 @@ static void begin_run(struct visit *v, enum step step, enum backup_activity acti
 
 /* ---- a backup ---- */
 
-static struct local *healthy_instance(const struct visit *v)
+static struct local *find_healthy_instance(const struct visit *v)
 {
     struct local *i;
 
@@ -271,7 +271,7 @@ static struct local *healthy_instance(const struct visit *v)
     return NULL;
 }
 
-static bool should_run(const struct visit *v)
+static bool is_slot_wanted(const struct visit *v)
 {
     return service_wants_slot(&v->c->catalog, v->service, &v->scope->slot);
 }
@@ -281,19 +281,19 @@ static void start_prepare(struct visit *v, bool force)
     const struct backup_spec *backup = v->spec->backup;
     struct backup_source source = backup_source_of(backup, v->service->row.name, v->mem);
     struct backup_order order = make_order(v, BACKUP_TASK_PREPARE);
-    const char *error = backup_order_open(&order, v->c, v->t, &source, v->mem);
-    struct local *i = backup->before.argv_n && should_run(v) ? healthy_instance(v) : NULL;
+    const char *error = backup_order_set_source(&order, v->c, v->t, &source, v->mem);
+    struct local *i = backup->before.argv_n && is_slot_wanted(v) ? find_healthy_instance(v) : NULL;
 
     order.may_create = v->is_first && (force || !v->has_repository);
     order.may_differ = force || v->status.restored;
     order.pause_ms = backup->pause_ms;
     if (i) {
-        struct values values = launch_values(v->c, i);
+        struct values values = launch_get_values(v->c, i);
 
-        order.before = launch_hook(&values, &backup->before, v->mem);
+        order.before = launch_resolve_hook(&values, &backup->before, v->mem);
         order.instances = &i->id;
         order.instances_n = 1;
-    } else if (backup->before.argv_n && should_run(v)) {
+    } else if (backup->before.argv_n && is_slot_wanted(v)) {
         error = "the command under `before` needs a healthy instance";
     }
     if (!error && wire_check(&hook_spec_struct, &order.before, &(struct wire_error){0}))
@@ -332,7 +332,7 @@ static void start_upload(struct visit *v)
 {
     struct backup_source source = backup_source_of(v->spec->backup, v->service->row.name, v->mem);
     struct backup_order order = make_order(v, BACKUP_TASK_UPLOAD);
-    const char *error = backup_order_open(&order, v->c, v->t, &source, v->mem);
+    const char *error = backup_order_set_source(&order, v->c, v->t, &source, v->mem);
 
     if (!error && (v->scope->slot.len == SLOT_NODE_LEN || slot_number(&v->scope->slot) == 0))
         error = backup_order_add_secrets(&order, v->c, v->t, v->spec, v->mem);
@@ -345,7 +345,7 @@ static void start_upload(struct visit *v)
 
 static void on_uploaded(struct visit *v)
 {
-    struct backup_result result = result_of(v);
+    struct backup_result result = decode_result(v);
     struct backup_status_row *status = &v->status;
     struct data_lock *covered = arena_alloc(v->mem, sizeof(*covered));
 
@@ -383,7 +383,8 @@ static bool is_due(const struct visit *v)
     if (v->status.saved_ms && v->t->now_us < v->c->started_us + STARTUP_GRACE)
         return false;
     /* A database that is still initialising has nothing to lose. */
-    if ((backup->before.argv_n || !v->status.saved_ms) && should_run(v) && !healthy_instance(v))
+    if ((backup->before.argv_n || !v->status.saved_ms) && is_slot_wanted(v) &&
+        !find_healthy_instance(v))
         return false;
     for (const struct backup_run *run = v->all->first; run; run = run->next)
         running += run->step != STEP_IDLE && v->t->now_us - run->began_us < BACKUP_RUN_SLOW;
@@ -395,7 +396,7 @@ static bool is_due(const struct visit *v)
 static void start_fetch(struct visit *v, const struct backup_request_row *request)
 {
     struct backup_order order = make_order(v, BACKUP_TASK_FETCH);
-    const char *error = backup_order_open(&order, v->c, v->t, &request->source, v->mem);
+    const char *error = backup_order_set_source(&order, v->c, v->t, &request->source, v->mem);
 
     order.snapshot = request->snapshot;
     order.at_ms = request->at_ms;
@@ -413,7 +414,7 @@ static void watch_client(struct visit *v)
 
     if (v->t->now_us - run->client_seen_us > BACKUP_CLIENT_TIMEOUT) {
         backup_order_cancel(v->t, bytes_str(run->workspace));
-        run->number = 0;
+        run->task_id = 0;
         fail_run(v, "it was cancelled because a host was unreachable; the data are unchanged");
     } else if (node_is_alive(&v->c->catalog, &run->client)) {
         run->client_seen_us = v->t->now_us;
@@ -423,7 +424,7 @@ static void watch_client(struct visit *v)
 /* The result is written now, so that a restarted daemon can report it. */
 static void on_fetched(struct visit *v)
 {
-    struct backup_result result = result_of(v);
+    struct backup_result result = decode_result(v);
     struct buf text = {0};
 
     buf_printf(&text, "restored snapshot " BYTES_FMT " of ", BYTES_ARG(result.snapshot));
@@ -466,7 +467,7 @@ static void on_replaced(struct visit *v)
         v->status.message = bytes_str("the data were restored; a new backup follows");
     finish_run(v, BACKUP_OUTCOME_SUCCEEDED,
                arena_printf(v->mem, "%s; the former data are in " BYTES_FMT " on " BYTES_FMT, what,
-                            BYTES_ARG(result_of(v).text),
+                            BYTES_ARG(decode_result(v).text),
                             BYTES_ARG(node_name(&v->c->catalog, &v->c->self))));
 }
 
@@ -506,7 +507,7 @@ static void advance_run(struct visit *v)
                (run->inputs_hash != hash_inputs(v) || (v->scope->moving && !captured))) {
         fail_run(v, "the service's storage has changed or moved meanwhile");
     } else if (run->step == STEP_CAPTURE) {
-        run->paused_ms = result_of(v).paused_ms;
+        run->paused_ms = decode_result(v).paused_ms;
         release_lock(v->locals, v->c, v->t, run);
         start_upload(v);
     } else if (run->step == STEP_UPLOAD) {
@@ -553,7 +554,7 @@ static bool are_volumes_open(const struct visit *v)
     for (uint32_t k = 0; k < v->scope->parts_n; k++) {
         const struct volume *volume = volumes_get(&v->c->catalog.volumes, &v->scope->parts[k].id);
 
-        if (volume && !fencing_is_open(v->c, volume))
+        if (volume && !fencing_is_pool_open(v->c, volume))
             return false;
     }
     return true;
@@ -566,7 +567,7 @@ static void visit_slot(struct visit *v)
     v->status = backup_status_of(v->t->state, &v->service->id, &v->scope->slot, v->mem);
     bool busy = v->status.activity != BACKUP_ACTIVITY_IDLE;
     bool requested =
-        backup_request_of(&request, v->t, &v->service->id, &v->scope->slot, &v->status, v->mem) &&
+        backup_find_request(&request, v->t, &v->service->id, &v->scope->slot, &v->status, v->mem) &&
         (request.restore || v->spec->backup);
 
     if (!v->spec->backup && !busy && !requested)
@@ -578,7 +579,7 @@ static void visit_slot(struct visit *v)
         finish_run(v, BACKUP_OUTCOME_FAILED, "the service has moved to another host meanwhile");
     if (v->run->step == STEP_FETCH)
         watch_client(v);
-    if (v->run->step != STEP_IDLE && !v->run->number)
+    if (v->run->step != STEP_IDLE && !v->run->task_id)
         advance_run(v);
     if (!are_volumes_open(v))
         return;
@@ -596,7 +597,7 @@ static bool has_repository(const struct visit *v, const struct backup_scope *sco
         struct backup_status_row status =
             backup_status_of(v->t->state, &v->service->id, &scopes[k].slot, v->mem);
 
-        if (!backup_is_elsewhere(v->service, v->spec->backup, &status))
+        if (!backup_is_new_repository(v->service, v->spec->backup, &status))
             return true;
     }
     return false;
@@ -612,7 +613,7 @@ static void visit_service(struct visit v, const struct service *s)
     v.service = s;
     v.mem = &mem;
     v.spec = service_spec(&v.c->catalog, s);
-    for (uint32_t k = 0, n = backup_scopes(&scopes, &v.c->catalog, s, &mem); k < n; k++) {
+    for (uint32_t k = 0, n = backup_list_scopes(&scopes, &v.c->catalog, s, &mem); k < n; k++) {
         if (!ulid_equal(&scopes[k].node, &v.c->self))
             continue;
         v.scope = &scopes[k];
@@ -649,12 +650,12 @@ static void drop_unwanted(struct backup_runs *all, struct locals *locals, struct
     for (struct backup_run **at = &all->first; *at;) {
         struct backup_run *run = *at;
 
-        if (run->wanted || (run->step == STEP_REPLACE && run->number)) {
+        if (run->wanted || (run->step == STEP_REPLACE && run->task_id)) {
             run->wanted = false;
             at = &run->next;
             continue;
         }
-        if (run->number)
+        if (run->task_id)
             backup_order_cancel(t, bytes_str(run->workspace));
         release_lock(locals, c, t, run);
         free_run(at);
@@ -677,7 +678,7 @@ static void sweep_workspaces(struct backup_runs *all, struct context *c, struct 
         names[order.wanted_n++] = bytes_str(run->workspace);
     order.wanted = names;
     if (n <= BACKUP_ORDER_WANTED_MAX_ITEMS)
-        backup_order_send(t, &order, ++c->transfers);
+        backup_order_send(t, &order, ++c->last_transfer_id);
     all->needs_sweep = false;
     arena_deinit(&mem);
 }
@@ -694,7 +695,7 @@ void backup_runs_tick(struct backup_runs *all, struct locals *locals, struct con
     const struct service *s;
 
     all->due = false;
-    if (!c->catalog.backed_up && !all->first && !has_rows(t))
+    if (!c->catalog.backed_up_n && !all->first && !has_rows(t))
         return;
     SERVICES_FOREACH(s, &c->catalog)
     {
@@ -714,8 +715,8 @@ void backup_runs_start(struct backup_runs *all, struct locals *locals, struct co
     backup_runs_tick(all, locals, c, t);
 }
 
-void backup_runs_settle(struct backup_runs *all, struct locals *locals, struct context *c,
-                        struct turn *t)
+void backup_runs_reconcile(struct backup_runs *all, struct locals *locals, struct context *c,
+                           struct turn *t)
 {
     if (all->due || c->data_lock.mode == DATA_LOCK_REPLACE)
         backup_runs_tick(all, locals, c, t);
@@ -725,11 +726,11 @@ bool backup_runs_on_result(struct backup_runs *all, const struct event_data_move
 {
     struct backup_run *run = all->first;
 
-    while (run && (!run->number || run->number != e->number))
+    while (run && (!run->task_id || run->task_id != e->number))
         run = run->next;
     if (!run)
         return false;
-    run->number = 0;
+    run->task_id = 0;
     buf_append(&run->why, e->why.data, e->why.len);
     buf_reset(&run->result);
     buf_append(&run->result, e->result.data, e->result.len);

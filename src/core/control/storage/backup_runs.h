@@ -35,8 +35,8 @@ void backup_runs_start(struct backup_runs *all, struct locals *locals, struct co
 void backup_runs_tick(struct backup_runs *all, struct locals *locals, struct context *c,
                       struct turn *t);
 /* Call whenever instances may have changed. */
-void backup_runs_settle(struct backup_runs *all, struct locals *locals, struct context *c,
-                        struct turn *t);
+void backup_runs_reconcile(struct backup_runs *all, struct locals *locals, struct context *c,
+                           struct turn *t);
 /* Records a task's result. Returns false if the event is not for this module. */
 bool backup_runs_on_result(struct backup_runs *all, const struct event_data_moved *e);
 

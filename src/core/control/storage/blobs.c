@@ -15,34 +15,34 @@
 struct blob_transfer {
     struct blob_transfer *next;
     uint8_t digest[BLOB_DIGEST_LEN];
-    uint64_t number; /* 0 if a fetch has failed or found no source */
+    uint64_t task_id; /* 0 if a fetch has failed or found no source */
     kith_time retry_us;
     struct stored_row row;
     bool upload, last; /* this is a part of an upload; it is the final part */
     struct waiter client;
 };
 
-static struct bytes digest_of(const struct blob_transfer *x)
+static struct bytes digest_of(const struct blob_transfer *xfer)
 {
-    return bytes_of(x->digest, sizeof(x->digest));
+    return bytes_of(xfer->digest, sizeof(xfer->digest));
 }
 
 static struct blob_transfer *add_transfer(struct blobs *b, struct bytes digest)
 {
-    struct blob_transfer *x = mem_alloc(sizeof(*x));
+    struct blob_transfer *xfer = mem_alloc(sizeof(*xfer));
 
-    memcpy(x->digest, digest.data, sizeof(x->digest));
-    x->next = b->transfers;
-    b->transfers = x;
-    return x;
+    memcpy(xfer->digest, digest.data, sizeof(xfer->digest));
+    xfer->next = b->transfers;
+    b->transfers = xfer;
+    return xfer;
 }
 
 static void remove_transfer(struct blob_transfer **at)
 {
-    struct blob_transfer *x = *at;
+    struct blob_transfer *xfer = *at;
 
-    *at = x->next;
-    mem_free(x);
+    *at = xfer->next;
+    mem_free(xfer);
 }
 
 void blobs_deinit(struct blobs *b)
@@ -70,55 +70,57 @@ static void fetch_blob(struct blobs *b, struct context *c, struct turn *t, struc
     struct ulid from = {0};
     uint32_t holders = 0;
 
-    for (const struct blob_transfer *x = b->transfers; x; x = x->next) {
-        if (bytes_equal(digest_of(x), digest))
+    for (const struct blob_transfer *xfer = b->transfers; xfer; xfer = xfer->next) {
+        if (bytes_equal(digest_of(xfer), digest))
             return;
     }
-    struct blob_transfer *x = add_transfer(b, digest);
+    struct blob_transfer *xfer = add_transfer(b, digest);
 
-    x->row.transient = transient;
-    x->retry_us = t->now_us + BLOBS_RETRY;
+    xfer->row.transient = transient;
+    xfer->retry_us = t->now_us + BLOBS_RETRY;
     MEMBERS_FOREACH (m, c) {
         if (is_live_copy(c, t, &m->id, digest, &row) && rng_below(t->rng, ++holders) == 0) {
             from = m->id;
-            x->row.bytes = row.bytes;
+            xfer->row.bytes = row.bytes;
         }
     }
     if (holders)
-        x->number = stored_rows_transfer(c, t, BLOBS_SERVICE,
-                                         (struct effect_move_data){.pass = DATA_PASS_LAST,
-                                                                   .slot = digest,
-                                                                   .from = from,
-                                                                   .data = blob_lineage(digest)});
+        xfer->task_id =
+            stored_rows_transfer(c, t, BLOBS_SERVICE,
+                                 (struct effect_move_data){.pass = DATA_PASS_LAST,
+                                                           .slot = digest,
+                                                           .from = from,
+                                                           .data = blob_lineage(digest)});
 }
 
-bool blobs_want(struct blobs *b, struct context *c, struct turn *t, struct bytes digest,
-                bool transient)
+bool blobs_ensure(struct blobs *b, struct context *c, struct turn *t, struct bytes digest,
+                  bool transient)
 {
     struct stored_row row;
 
     if (stored_rows_read(t, &c->self, digest, &row))
         return true;
-    if (blob_digest_ok(digest))
+    if (blob_digest_is_valid(digest))
         fetch_blob(b, c, t, digest, transient);
     return false;
 }
 
-bool blobs_want_all(struct blobs *b, struct context *c, struct turn *t,
-                    const struct service_spec *spec)
+bool blobs_ensure_all(struct blobs *b, struct context *c, struct turn *t,
+                      const struct service_spec *spec)
 {
     bool all = true;
 
     for (uint32_t k = 0; spec && k < spec->container.mounts_n; k++) {
         if (spec->container.mounts[k].kind == MOUNT_KIND_CONTENT)
-            all &= blobs_want(b, c, t, spec->container.mounts[k].content, /* transient= */ false);
+            all &= blobs_ensure(b, c, t, spec->container.mounts[k].content, /* transient= */ false);
     }
     return all;
 }
 
 /* ---- client requests ---- */
 
-struct blob_copies blobs_copies(const struct context *c, const struct turn *t, struct bytes digest)
+struct blob_copies blobs_count_copies(const struct context *c, const struct turn *t,
+                                      struct bytes digest)
 {
     struct blob_copies ret = {0};
     struct stored_row row;
@@ -143,9 +145,9 @@ void blobs_get(const struct context *c, struct turn *t, const struct incoming *i
     struct wire_error err;
 
     if (get_blob_decode(&request, in->payload, &mem, &err) != 0) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     } else {
-        struct blob_copies response = blobs_copies(c, t, request.digest);
+        struct blob_copies response = blobs_count_copies(c, t, request.digest);
 
         blob_copies_encode(&out, &response);
         reply_send(t, in, WIRE_BLOB_COPIES, &out);
@@ -158,23 +160,23 @@ static uint32_t count_uploads(const struct blobs *b)
 {
     uint32_t ret = 0;
 
-    for (const struct blob_transfer *x = b->transfers; x; x = x->next)
-        ret += x->upload;
+    for (const struct blob_transfer *xfer = b->transfers; xfer; xfer = xfer->next)
+        ret += xfer->upload;
     return ret;
 }
 
 static void write_part(struct blobs *b, struct context *c, struct turn *t,
                        const struct incoming *in, const struct put_blob *part)
 {
-    struct blob_transfer *x = add_transfer(b, part->digest);
+    struct blob_transfer *xfer = add_transfer(b, part->digest);
 
-    x->number = ++c->transfers;
-    x->row = (struct stored_row){.bytes = part->size, .transient = part->transient};
-    x->upload = true;
-    x->last = part->offset + part->data.len == part->size;
-    x->client = waiter_of(in);
+    xfer->task_id = ++c->last_transfer_id;
+    xfer->row = (struct stored_row){.bytes = part->size, .transient = part->transient};
+    xfer->upload = true;
+    xfer->last = part->offset + part->data.len == part->size;
+    xfer->client = waiter_of(in);
     effects_add(t->out, &(struct effect){.kind = EFFECT_BLOB,
-                                         .blob = {.number = x->number,
+                                         .blob = {.number = xfer->task_id,
                                                   .upload = in->route,
                                                   .digest = part->digest,
                                                   .size = part->size,
@@ -189,15 +191,15 @@ void blobs_put(struct blobs *b, struct context *c, struct turn *t, const struct 
     struct wire_error err;
 
     if (put_blob_decode(&part, in->payload, &mem, &err) != 0)
-        reply_bad(t, in, &err);
-    else if (!blob_digest_ok(part.digest) || !part.data.len || part.offset > part.size ||
+        reply_malformed(t, in, &err);
+    else if (!blob_digest_is_valid(part.digest) || !part.data.len || part.offset > part.size ||
              part.data.len > part.size - part.offset)
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
                   "a part of a blob needs a SHA-256 and data within the stated size");
     else if (part.size > BLOBS_SIZE_MAX)
         turn_fail(t, in, FAIL_CODE_REJECTED, "an upload has at most %llu GiB",
                   (unsigned long long)(BLOBS_SIZE_MAX >> 30));
-    else if (members_feature(c->catalog.members) < FEATURE_STORAGE)
+    else if (members_feature_level(c->catalog.members) < FEATURE_STORAGE)
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "some hosts run a version without volumes and shipped files: upgrade them first");
     else if (count_uploads(b) >= UPLOADS_MAX)
@@ -207,13 +209,13 @@ void blobs_put(struct blobs *b, struct context *c, struct turn *t, const struct 
     arena_deinit(&mem);
 }
 
-static void record_stored(struct context *c, struct turn *t, struct blob_transfer *x)
+static void record_stored(struct context *c, struct turn *t, struct blob_transfer *xfer)
 {
     struct stored_row existing;
 
-    if (stored_rows_read(t, &c->self, digest_of(x), &existing) && !existing.transient)
-        x->row.transient = false;
-    stored_rows_write(c, t, digest_of(x), &x->row);
+    if (stored_rows_read(t, &c->self, digest_of(xfer), &existing) && !existing.transient)
+        xfer->row.transient = false;
+    stored_rows_write(c, t, digest_of(xfer), &xfer->row);
 }
 
 bool blobs_on_result(struct blobs *b, struct context *c, struct turn *t,
@@ -221,25 +223,25 @@ bool blobs_on_result(struct blobs *b, struct context *c, struct turn *t,
 {
     struct blob_transfer **at = &b->transfers;
 
-    while (*at && (*at)->number != e->number)
+    while (*at && (*at)->task_id != e->number)
         at = &(*at)->next;
-    struct blob_transfer *x = *at;
+    struct blob_transfer *xfer = *at;
 
-    if (!x)
+    if (!xfer)
         return false;
-    if (e->why.len && !x->upload) {
+    if (e->why.len && !xfer->upload) {
         effect_log(t->out, LOG_WARN_, "cannot fetch the blob " BYTES_FMT ": " BYTES_FMT,
-                   BYTES_ARG(digest_of(x)), BYTES_ARG(e->why));
-        x->number = 0;
-        x->retry_us = t->now_us + BLOBS_RETRY;
+                   BYTES_ARG(digest_of(xfer)), BYTES_ARG(e->why));
+        xfer->task_id = 0;
+        xfer->retry_us = t->now_us + BLOBS_RETRY;
         return true;
     }
-    if (!e->why.len && (x->last || !x->upload))
-        record_stored(c, t, x);
+    if (!e->why.len && (xfer->last || !xfer->upload))
+        record_stored(c, t, xfer);
     if (e->why.len)
-        waiter_fail(&x->client, t, FAIL_CODE_REJECTED, e->why);
-    else if (x->upload)
-        waiter_done(&x->client, t, (struct bytes){0});
+        waiter_fail(&xfer->client, t, FAIL_CODE_REJECTED, e->why);
+    else if (xfer->upload)
+        waiter_respond_done(&xfer->client, t, (struct bytes){0});
     remove_transfer(at);
     return true;
 }
@@ -278,9 +280,10 @@ static void replicate_blobs(struct blobs *b, struct context *c, struct turn *t)
     while (state_walk(t->state, TABLE_ID_STORED, &row)) {
         struct bytes digest = blob_of(&row);
 
-        if (!digest.len || !blob_digest_ok(digest) || stored_rows_read(t, &c->self, digest, &own))
+        if (!digest.len || !blob_digest_is_valid(digest) ||
+            stored_rows_read(t, &c->self, digest, &own))
             continue;
-        struct blob_copies status = blobs_copies(c, t, digest);
+        struct blob_copies status = blobs_count_copies(c, t, digest);
 
         if (status.durable && status.copies < status.wanted && is_next_holder(c, t, digest))
             fetch_blob(b, c, t, digest, /* transient= */ false);
@@ -330,8 +333,8 @@ static void list_references(struct buf *all, const struct context *c, const stru
         qsort(all->data, all->len / BLOB_DIGEST_LEN, BLOB_DIGEST_LEN, compare_digests);
 }
 
-static void sweep_one(struct context *c, struct turn *t, struct bytes digest,
-                      const struct buf *references)
+static void sweep_blob(struct context *c, struct turn *t, struct bytes digest,
+                       const struct buf *references)
 {
     int64_t now_ms = t->wall_us / KITH_MS;
     struct stored_row row;
@@ -365,36 +368,36 @@ static void sweep_blobs(struct context *c, struct turn *t)
     if (own.len)
         list_references(&references, c, t);
     for (size_t at = 0; at < own.len; at += BLOB_DIGEST_LEN)
-        sweep_one(c, t, bytes_of(own.data + at, BLOB_DIGEST_LEN), &references);
+        sweep_blob(c, t, bytes_of(own.data + at, BLOB_DIGEST_LEN), &references);
     buf_deinit(&own);
     buf_deinit(&references);
 }
 
-kith_time blobs_settle(struct blobs *b, struct context *c, struct turn *t)
+kith_time blobs_reconcile(struct blobs *b, struct context *c, struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
 
     for (struct blob_transfer **at = &b->transfers; *at;) {
-        if ((*at)->number || t->now_us < (*at)->retry_us) {
+        if ((*at)->task_id || t->now_us < (*at)->retry_us) {
             at = &(*at)->next;
             continue;
         }
         remove_transfer(at);
-        b->counted = false;
+        b->copies_checked = false;
         c->dirty = true; /* an instance that still needs the blob requests it again */
     }
-    if (!b->counted)
+    if (!b->copies_checked)
         replicate_blobs(b, c, t);
-    b->counted = true;
-    if (b->sweep_us && t->now_us >= b->sweep_us) {
+    b->copies_checked = true;
+    if (b->next_sweep_us && t->now_us >= b->next_sweep_us) {
         sweep_blobs(c, t);
-        b->sweep_us = 0;
+        b->next_sweep_us = 0;
     }
-    if (!b->sweep_us && state_first(t->state, TABLE_ID_STORED, ulid_bytes(&c->self)))
-        b->sweep_us = t->now_us + BLOBS_SWEEP;
-    for (const struct blob_transfer *x = b->transfers; x; x = x->next) {
-        if (!x->number)
-            at_us = kith_time_min(at_us, x->retry_us);
+    if (!b->next_sweep_us && state_first(t->state, TABLE_ID_STORED, ulid_bytes(&c->self)))
+        b->next_sweep_us = t->now_us + BLOBS_SWEEP;
+    for (const struct blob_transfer *xfer = b->transfers; xfer; xfer = xfer->next) {
+        if (!xfer->task_id)
+            at_us = kith_time_min(at_us, xfer->retry_us);
     }
-    return b->sweep_us ? kith_time_min(at_us, b->sweep_us) : at_us;
+    return b->next_sweep_us ? kith_time_min(at_us, b->next_sweep_us) : at_us;
 }

@@ -25,19 +25,20 @@ struct blob_transfer;
 struct blobs {                       /* valid when zeroed */
     struct blob_transfer *transfers; /* uploads and fetches */
     /* Replica counts were checked after the last change to table `stored` or to a member. */
-    bool counted;
-    kith_time sweep_us;
+    bool copies_checked;
+    kith_time next_sweep_us;
 };
 
 void blobs_deinit(struct blobs *b);
 
 /* Returns whether this host has the blob. If not, starts fetching it. */
-bool blobs_want(struct blobs *b, struct context *c, struct turn *t, struct bytes digest,
-                bool transient);
-/* Like blobs_want(), for all files that are shipped with a version. */
-bool blobs_want_all(struct blobs *b, struct context *c, struct turn *t,
-                    const struct service_spec *spec);
-struct blob_copies blobs_copies(const struct context *c, const struct turn *t, struct bytes digest);
+bool blobs_ensure(struct blobs *b, struct context *c, struct turn *t, struct bytes digest,
+                  bool transient);
+/* Like blobs_ensure(), for all files that are shipped with a version. */
+bool blobs_ensure_all(struct blobs *b, struct context *c, struct turn *t,
+                      const struct service_spec *spec);
+struct blob_copies blobs_count_copies(const struct context *c, const struct turn *t,
+                                      struct bytes digest);
 
 /* Handlers of the requests put_blob and get_blob. */
 void blobs_put(struct blobs *b, struct context *c, struct turn *t, const struct incoming *in);
@@ -47,6 +48,6 @@ void blobs_get(const struct context *c, struct turn *t, const struct incoming *i
 bool blobs_on_result(struct blobs *b, struct context *c, struct turn *t,
                      const struct event_data_moved *e);
 /* Retries, replicates and collects garbage. Returns the next deadline. */
-kith_time blobs_settle(struct blobs *b, struct context *c, struct turn *t);
+kith_time blobs_reconcile(struct blobs *b, struct context *c, struct turn *t);
 
 #endif

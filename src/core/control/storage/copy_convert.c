@@ -72,11 +72,11 @@ static const char *check_limits(struct volume_work *w, const struct plan *p)
         return arena_printf(&w->draft.mem, "at most %u volumes can be copied together",
                             COPY_SNAPSHOT_VOLUMES_MAX_ITEMS);
     if (copy_policy_needs_pool(&p->policy) &&
-        (w->draft.base->pooled + p->changes > COPIES_VOLUMES_MAX ||
+        (w->draft.base->pooled_n + p->changes > COPIES_VOLUMES_MAX ||
          !volume_draft_has_capacity(&w->draft)))
         return arena_printf(&w->draft.mem,
                             "the cluster has as many volumes with copies as it can hold (%u)",
-                            w->draft.base->pooled);
+                            w->draft.base->pooled_n);
     return NULL;
 }
 
@@ -88,8 +88,8 @@ static void fail_conversion(struct volume_work *w, const struct volume *v, bool 
     next->state = VOLUME_STATE_READY;
     next->next_set = next->next_generation = (struct ulid){0};
     next->conversion_failed = true;
-    volume_work_note(w, v, leaving_pool ? "cannot leave the pool: %s" : "no standby copies: %s",
-                     why);
+    volume_work_set_note(w, v, leaving_pool ? "cannot leave the pool: %s" : "no standby copies: %s",
+                         why);
 }
 
 static void begin_conversion(struct volume_work *w, const struct plan *p)
@@ -149,7 +149,8 @@ static void convert_if_needed(struct volume_work *w, struct bytes name)
     }
     if (!first)
         return;
-    kith_time since_us = tasks_get(w->tasks, w->turn, TASK_PAUSE, &first->id, &first->move)->at_us;
+    kith_time since_us =
+        tasks_get(w->tasks, w->turn, TASK_CONVERT_DELAY, &first->id, &first->move)->updated_us;
 
     if (volume_work_is_due(w, since_us + p.delay_us) && !w->draft.items &&
         w->context->data_lock.mode == DATA_LOCK_NONE)
@@ -165,7 +166,7 @@ static void run_pool_task(struct volume_work *w, struct task *task, enum pool_ta
 
     /* The row makes this host clean up if the set is never created. */
     if (!ulid_is_zero(&v->next_set)) {
-        struct copy_row row = copy_work_row(w, &w->context->self, &v->next_set);
+        struct copy_row row = copy_work_read(w, &w->context->self, &v->next_set);
 
         copy_work_write(w, &v->next_set, &row);
     }
@@ -196,7 +197,8 @@ static bool is_open(const struct volume_work *w, const struct volume *v)
 {
     const struct volume *sibling = copy_set_first(w->draft.base, &v->next_set);
 
-    return fencing_is_open(w->context, v) && (!sibling || fencing_is_open(w->context, sibling));
+    return fencing_is_pool_open(w->context, v) &&
+           (!sibling || fencing_is_pool_open(w->context, sibling));
 }
 
 static void run_live_passes(struct volume_work *w, const struct volume *first)
@@ -210,11 +212,11 @@ static void run_live_passes(struct volume_work *w, const struct volume *first)
         struct task *task = tasks_get(w->tasks, w->turn, TASK_PREPARE, &v->id, &v->move);
 
         if (is_open(w, v) &&
-            (task->state == TASK_NEW || (task->state == TASK_DONE && task->rounds < LIVE_PASSES)))
+            (task->state == TASK_NEW || (task->state == TASK_DONE && task->runs < LIVE_PASSES)))
             run_pool_task(w, task, POOL_TASK_PREPARE, v);
         if (task->state == TASK_FAILED)
             failed = task;
-        all_ready &= task->state == TASK_DONE && task->rounds >= LIVE_PASSES && !is_busy(w, v);
+        all_ready &= task->state == TASK_DONE && task->runs >= LIVE_PASSES && !is_busy(w, v);
     }
     CONVERSION_FOREACH(v, w, first)
     {
@@ -253,7 +255,7 @@ static bool abandon_switch(struct volume_work *w, const struct volume *v)
     row.abandoned = v->move;
     stored_rows_write(w->context, w->turn, ulid_bytes(&v->id), &row);
     if (flush->state == TASK_NEW)
-        task_run(flush, preflight_start(w->context, w->turn, /* spec= */ NULL));
+        task_set_running(flush, preflight_start(w->context, w->turn, /* spec= */ NULL));
     return flush->state == TASK_DONE || flush->state == TASK_FAILED;
 }
 
@@ -315,7 +317,7 @@ static bool is_first_of_conversion(const struct volume_work *w, const struct vol
     return earlier == v;
 }
 
-void copy_convert_settle(struct volume_work *w)
+void copy_convert_reconcile(struct volume_work *w)
 {
     const struct catalog *c = &w->context->catalog;
     const struct service *s;
@@ -333,11 +335,11 @@ void copy_convert_settle(struct volume_work *w)
                  (v->conversion_failed || (volume_is_pooled(v) && copy_work_first(w, v) == v)))
             convert_if_needed(w, v->name);
     }
-    if (!c->copied || w->context->leaving)
+    if (!c->with_copies_n || w->context->leaving)
         return;
     SERVICES_FOREACH(s, c)
     {
-        v = s->copied ? volumes_anchor(c, service_spec(c, s)) : NULL;
+        v = s->has_copies ? volumes_find_anchor(c, service_spec(c, s)) : NULL;
         if (v && !volume_is_pooled(v) && ulid_equal(&v->home, &w->context->self))
             convert_if_needed(w, v->name);
     }

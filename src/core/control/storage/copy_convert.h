@@ -22,6 +22,6 @@
 /* Delay before volumes leave the pool, because `kith down` removes one service at a time. */
 #define CONVERT_LEAVE_DELAY (10 * KITH_SEC)
 
-void copy_convert_settle(struct volume_work *w);
+void copy_convert_reconcile(struct volume_work *w);
 
 #endif

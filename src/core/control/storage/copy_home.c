@@ -16,7 +16,7 @@ struct visit {
     const struct volume *first;
     struct ulid *volumes; /* excludes switching volumes, whose location is unknown */
     uint32_t volumes_n;
-    bool used, switching;
+    bool mounted, switching;
     /* A data directory that has been replaced, and so has a different path. */
     const struct volume *renamed;
     int64_t now_ms;
@@ -33,7 +33,7 @@ static struct visit make_visit(struct volume_work *w, const struct volume *first
 
     SET_FOREACH(v, w, first)
     {
-        visit.used |= mounting_is_used(w->locals, v->name);
+        visit.mounted |= mounting_is_used(w->locals, v->name);
         if (volume_is_directory(v->name) && !volume_directory_is_current(v->name))
             visit.renamed = v;
         visit.switching |= v->state == VOLUME_STATE_SWITCHING;
@@ -43,19 +43,19 @@ static struct visit make_visit(struct volume_work *w, const struct volume *first
     return visit;
 }
 
-static struct copy_row row_of(const struct visit *visit, const struct ulid *node)
+static struct copy_row read_row(const struct visit *visit, const struct ulid *node)
 {
-    return copy_work_row(visit->w, node, &visit->first->pool.set);
+    return copy_work_read(visit->w, node, &visit->first->pool.set);
 }
 
-static struct task *task_of(const struct visit *visit, enum task_kind kind, const struct ulid *key)
+static struct task *get_task(const struct visit *visit, enum task_kind kind, const struct ulid *key)
 {
     return tasks_get(visit->w->tasks, visit->w->turn, kind, &visit->first->pool.set, key);
 }
 
 static void publish_outcome(const struct visit *visit, const struct task *task)
 {
-    struct copy_row row = copy_work_outcome(visit->w, &visit->first->pool.set, task);
+    struct copy_row row = copy_work_updated_row(visit->w, &visit->first->pool.set, task);
 
     row.fetching = (struct ulid){0};
     row.unfit = false;
@@ -67,7 +67,7 @@ static enum task_state open_set(const struct visit *visit)
 {
     const struct volume_pool *pool = &visit->first->pool;
     struct task *task =
-        task_of(visit, visit->renamed ? TASK_OPEN_RENAMED : TASK_OPEN, &pool->generation);
+        get_task(visit, visit->renamed ? TASK_OPEN_RENAMED : TASK_OPEN, &pool->generation);
 
     if (task->state == TASK_DONE)
         return TASK_DONE;
@@ -91,7 +91,7 @@ static enum task_state open_set(const struct visit *visit)
 static void keep_snapshots_for(const struct visit *visit, const struct ulid *node,
                                struct ulid *keep, uint32_t *n)
 {
-    struct copy_row row = row_of(visit, node);
+    struct copy_row row = read_row(visit, node);
 
     keep[(*n)++] = row.snapshot.id;
     keep[(*n)++] = row.fetching;
@@ -117,7 +117,7 @@ static void take_snapshot(const struct visit *visit, struct task *task)
                                             .final = task->kind == TASK_SNAPSHOT_FINAL},
                                .keep = keep};
 
-    if (task->kind == TASK_SNAPSHOT_LAST)
+    if (task->kind == TASK_SNAPSHOT_MOVE)
         order.snapshot.move = v->move;
     keep_snapshots_for(visit, &v->home, keep, &order.keep_n);
     for (uint32_t k = 0; k < v->pool.standbys_n; k++)
@@ -130,7 +130,7 @@ static void take_snapshot(const struct visit *visit, struct task *task)
 static bool is_being_restored(const struct visit *visit)
 {
     const struct data_lock *lock = &visit->w->context->data_lock;
-    bool found = ulid_equal(&lock->set, &visit->first->pool.set);
+    bool found = ulid_equal(&lock->copy_set, &visit->first->pool.set);
 
     for (uint32_t k = 0; k < lock->volumes_n; k++) {
         const struct volume *v = volumes_get(visit->w->draft.base, &lock->volumes[k]);
@@ -143,8 +143,8 @@ static bool is_being_restored(const struct visit *visit)
 /* Marks the existing copies as outdated. Otherwise a failover would silently undo the restore. */
 static void outdate_copies(const struct visit *visit)
 {
-    struct task *once = task_of(visit, TASK_RESTORING, &visit->first->pool.generation);
-    struct copy_row row = row_of(visit, &visit->first->home);
+    struct task *once = get_task(visit, TASK_RESTORING, &visit->first->pool.generation);
+    struct copy_row row = read_row(visit, &visit->first->home);
 
     if (once->state == TASK_DONE)
         return;
@@ -157,37 +157,37 @@ static void outdate_copies(const struct visit *visit)
 static bool has_become_idle(const struct visit *visit, const struct task *snapshot)
 {
     const struct task *idle =
-        visit->used ? NULL : task_of(visit, TASK_IDLE, &visit->first->pool.generation);
+        visit->mounted ? NULL : get_task(visit, TASK_IDLE, &visit->first->pool.generation);
 
-    return idle && snapshot->began_us < idle->at_us &&
-           volume_work_is_due(visit->w, idle->at_us + COPY_IDLE);
+    return idle && snapshot->began_us < idle->updated_us &&
+           volume_work_is_due(visit->w, idle->updated_us + COPY_IDLE);
 }
 
 bool copy_home_may_be_replaced(struct volume_work *w, const struct volume *first)
 {
     const struct volume_pool *pool = &first->pool;
     const struct context *c = w->context;
-    struct copy_snapshot last = copy_work_row(w, &c->self, &pool->set).snapshot;
+    struct copy_snapshot last = copy_work_read(w, &c->self, &pool->set).snapshot;
 
     if (!last.final || !ulid_equal(&last.generation, &pool->generation))
         return false;
     if (pool->fencing == VOLUME_FENCING_ON)
-        return !c->pool.until_us || c->pool.fence > pool->term;
+        return !c->pool.lease_until_us || c->pool.fence > pool->term;
     const struct task *opened =
         tasks_get(w->tasks, w->turn, TASK_OPEN, &pool->set, &pool->generation);
 
-    return !volume_work_is_due(w, opened->at_us + COPY_RETURN_WAIT);
+    return !volume_work_is_due(w, opened->updated_us + COPY_RETURN_WAIT);
 }
 
 static void snapshot_regularly(const struct visit *visit)
 {
-    struct task *task = task_of(visit, TASK_SNAPSHOT, &visit->first->pool.generation);
+    struct task *task = get_task(visit, TASK_SNAPSHOT, &visit->first->pool.generation);
     const struct copies_spec *policy = &visit->first->pool.policy;
     kith_time every_us = policy->count       ? policy->every_ms * KITH_MS
-                         : policy->snapshots ? COPY_TIDY_EVERY
+                         : policy->snapshots ? COPY_CLEANUP_EVERY
                                              : 0;
-    struct copy_row own = copy_work_outcome(visit->w, &visit->first->pool.set, task);
-    kith_time cooldown_us = task->paused_us * COPY_PAUSE_INTERVAL;
+    struct copy_row own = copy_work_updated_row(visit->w, &visit->first->pool.set, task);
+    kith_time cooldown_us = task->paused_us * COPY_PAUSE_FACTOR;
 
     if (visit->first->state == VOLUME_STATE_COPYING ||
         copy_is_before_restore(&own, &own.snapshot) ||
@@ -195,18 +195,18 @@ static void snapshot_regularly(const struct visit *visit)
         !copy_is_complete(visit->w->draft.base, visit->first, &own.snapshot))
         every_us = kith_time_min(every_us, COPY_MOVE_EVERY);
     if (visit->first->state == VOLUME_STATE_COPYING)
-        cooldown_us = task->paused_us * COPY_PAUSE_INTERVAL_MOVING;
+        cooldown_us = task->paused_us * COPY_PAUSE_FACTOR_MOVING;
     publish_outcome(visit, task);
     if (every_us && !copy_home_may_be_replaced(visit->w, visit->first) &&
-        volume_work_is_due(visit->w, task->at_us + cooldown_us) &&
+        volume_work_is_due(visit->w, task->updated_us + cooldown_us) &&
         (copy_work_may_try(visit->w, task) ||
          (task->state == TASK_DONE && volume_work_is_due(visit->w, task->began_us + every_us))))
         take_snapshot(visit, task);
 }
 
-struct task *copy_home_last_snapshot(struct volume_work *w, const struct volume *v)
+struct task *copy_home_move_task(struct volume_work *w, const struct volume *v)
 {
-    return tasks_get(w->tasks, w->turn, TASK_SNAPSHOT_LAST, &v->pool.set, &v->move);
+    return tasks_get(w->tasks, w->turn, TASK_SNAPSHOT_MOVE, &v->pool.set, &v->move);
 }
 
 static void snapshot_once(const struct visit *visit, struct task *task)
@@ -220,18 +220,18 @@ static void snapshot_once(const struct visit *visit, struct task *task)
 static bool send_final_snapshot(const struct visit *visit)
 {
     const struct volume_pool *pool = &visit->first->pool;
-    struct task *task = task_of(visit, TASK_SNAPSHOT_FINAL, &pool->generation);
+    struct task *task = get_task(visit, TASK_SNAPSHOT_FINAL, &pool->generation);
     bool waits = task->state != TASK_DONE && task->state != TASK_FAILED;
 
     snapshot_once(visit, task);
     for (uint32_t k = 0; task->state == TASK_DONE && k < pool->standbys_n; k++) {
         struct copy_snapshot final = copy_work_result(visit->w, task).snapshot;
-        struct copy_row row = row_of(visit, &pool->standbys[k]);
+        struct copy_row row = read_row(visit, &pool->standbys[k]);
 
         waits |= node_is_alive(&visit->w->context->catalog, &pool->standbys[k]) &&
                  !ulid_equal(&row.snapshot.id, &final.id);
     }
-    return waits && !volume_work_is_due(visit->w, task->at_us + COPY_FINAL_WAIT);
+    return waits && !volume_work_is_due(visit->w, task->updated_us + COPY_FINAL_WAIT);
 }
 
 /* Returns whether a shutdown has to wait. No snapshot is taken while directories are being replaced. */
@@ -244,12 +244,13 @@ static bool take_snapshots(const struct visit *visit)
     if (is_being_restored(visit))
         outdate_copies(visit);
     if (stopped)
-        snapshot_once(visit, copy_home_last_snapshot(visit->w, visit->first));
+        snapshot_once(visit, copy_home_move_task(visit->w, visit->first));
     if (stopped || visit->switching || c->data_lock.mode == DATA_LOCK_REPLACE)
         return stopping &&
-               !volume_work_is_due(visit->w, task_of(visit, TASK_WAIT, &visit->first->move)->at_us +
-                                                 COPY_FINAL_WAIT);
-    if (stopping && !visit->used)
+               !volume_work_is_due(visit->w,
+                                   get_task(visit, TASK_WAIT, &visit->first->move)->updated_us +
+                                       COPY_FINAL_WAIT);
+    if (stopping && !visit->mounted)
         return send_final_snapshot(visit);
     snapshot_regularly(visit);
     return stopping;
@@ -271,7 +272,7 @@ static enum standby_health classify_standby(const struct visit *visit,
 {
     const struct context *c = visit->w->context;
     const struct member *m = members_get(c->catalog.members, node);
-    struct copy_row row = row_of(visit, node);
+    struct copy_row row = read_row(visit, node);
     uint64_t age_ms = copy_age_ms(&row.snapshot, visit->now_ms);
     bool recent = ulid_equal(&row.snapshot.generation, &pool->generation) &&
                   age_ms <= pool->policy.max_loss_ms;
@@ -367,29 +368,30 @@ static void choose_standbys(const struct visit *visit, const struct volume_group
 static bool is_armed(const struct visit *visit)
 {
     struct volume_work *w = visit->w;
-    struct task *task = task_of(visit, TASK_FLUSH, &visit->first->pool.generation);
+    struct task *task = get_task(visit, TASK_FLUSH, &visit->first->pool.generation);
 
     if (task->state == TASK_NEW)
-        task_run(task, preflight_start(w->context, w->turn, /* spec= */ NULL));
+        task_set_running(task, preflight_start(w->context, w->turn, /* spec= */ NULL));
     return task->state == TASK_DONE && w->context->pool.fence <= visit->first->pool.term &&
-           w->lease->granted_us > task->at_us &&
+           w->lease->granted_us > task->updated_us &&
            volume_work_is_due(w, w->lease->granted_us + LEASE_PROPAGATION);
 }
 
-static void settle_fencing(const struct visit *visit, struct volume_pool *pool)
+static void reconcile_fencing(const struct visit *visit, struct volume_pool *pool)
 {
     const struct context *c = visit->w->context;
-    bool wanted = pool->policy.count && !pool->policy.manual && c->catalog.voters.n >= COPY_VOTERS;
-    bool held = (wanted || pool->fencing != VOLUME_FENCING_OFF) && write_lease_renew(visit->w);
+    bool wanted =
+        pool->policy.count && !pool->policy.manual && c->catalog.voters.n >= COPY_VOTERS_MIN;
+    bool has_lease = (wanted || pool->fencing != VOLUME_FENCING_OFF) && write_lease_renew(visit->w);
     bool armed = pool->fencing == VOLUME_FENCING_ARMING && is_armed(visit);
 
-    if (held && c->pool.fence > pool->term)
+    if (has_lease && c->pool.fence > pool->term)
         pool->term = c->pool.fence;
     if (!wanted)
         pool->fencing = VOLUME_FENCING_OFF;
-    else if (held && pool->fencing == VOLUME_FENCING_OFF)
+    else if (has_lease && pool->fencing == VOLUME_FENCING_OFF)
         pool->fencing = VOLUME_FENCING_ARMING;
-    else if (held && armed)
+    else if (has_lease && armed)
         pool->fencing = VOLUME_FENCING_ON;
 }
 
@@ -406,7 +408,7 @@ static bool is_same_pool(const struct volume_pool *a, const struct volume_pool *
     return same;
 }
 
-static void settle_pool(const struct visit *visit)
+static void reconcile_pool(const struct visit *visit)
 {
     struct volume_work *w = visit->w;
     const struct catalog *c = &w->context->catalog;
@@ -417,16 +419,16 @@ static void settle_pool(const struct visit *visit)
     if (copy_policy_needs_pool(&policy))
         pool.policy = policy;
     pool.promote = (struct ulid){0};
-    settle_fencing(visit, &pool);
+    reconcile_fencing(visit, &pool);
     if (!volume_is_moving(visit->first) && !w->context->leaving)
         choose_standbys(visit, &group, &pool);
     /* A step of a move in the same draft has changed the pool already. */
     if (!is_same_pool(&pool, &visit->first->pool) &&
         !volume_draft_is_edited(&w->draft, visit->first))
-        copy_work_edit(w, visit->first, &pool);
+        copy_work_set_pool(w, visit->first, &pool);
 }
 
-bool copy_home_settle(struct volume_work *w)
+bool copy_home_reconcile(struct volume_work *w)
 {
     struct context *c = w->context;
     struct buf open = {0};
@@ -438,7 +440,7 @@ bool copy_home_settle(struct volume_work *w)
             continue;
         struct visit visit = make_visit(w, v);
 
-        settle_pool(&visit);
+        reconcile_pool(&visit);
         enum task_state opening = open_set(&visit);
 
         waits |= c->leaving && opening == TASK_RUNNING;
@@ -447,8 +449,8 @@ bool copy_home_settle(struct volume_work *w)
         buf_append(&open, v->pool.generation.b, sizeof(v->pool.generation.b));
         waits |= take_snapshots(&visit);
     }
-    c->dirty |= !bytes_equal(buf_bytes(&open), buf_bytes(&c->pool.open));
-    buf_deinit(&c->pool.open);
-    c->pool.open = open;
+    c->dirty |= !bytes_equal(buf_bytes(&open), buf_bytes(&c->pool.open_generations));
+    buf_deinit(&c->pool.open_generations);
+    c->pool.open_generations = open;
     return waits;
 }

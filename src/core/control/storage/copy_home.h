@@ -14,7 +14,7 @@
 /* Time without a writer before an extra snapshot, so that a mere restart triggers none. */
 #define COPY_IDLE (1 * KITH_SEC)
 /* Interval without standbys, where a pass only deletes leftovers. */
-#define COPY_TIDY_EVERY (1 * KITH_HOUR)
+#define COPY_CLEANUP_EVERY (1 * KITH_HOUR)
 /* After a reboot, a home without a lease waits this long to learn of a promotion. */
 #define COPY_RETURN_WAIT (3 * KITH_SEC)
 #define COPY_FINAL_WAIT  (30 * KITH_SEC) /* timeout for the standbys to fetch the final snapshot */
@@ -30,9 +30,9 @@
 bool copy_home_may_be_replaced(struct volume_work *w, const struct volume *first);
 
 /* Returns whether a shutdown has to wait. */
-bool copy_home_settle(struct volume_work *w);
+bool copy_home_reconcile(struct volume_work *w);
 
 /* The task that takes the snapshot from which a stopped volume starts on its next home. */
-struct task *copy_home_last_snapshot(struct volume_work *w, const struct volume *v);
+struct task *copy_home_move_task(struct volume_work *w, const struct volume *v);
 
 #endif

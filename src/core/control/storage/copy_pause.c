@@ -7,9 +7,9 @@
 static void emit_order(struct volume_work *w, struct task *task, const struct effect_data_backup *e)
 {
     effects_add(w->turn->out, &(struct effect){.kind = EFFECT_DATA_BACKUP,
-                                               .wait = state_unstored(w->turn->state),
+                                               .wait = state_unstored_token(w->turn->state),
                                                .data_backup = *e});
-    task_run(task, e->number);
+    task_set_running(task, e->number);
 }
 
 void copy_pause_run(struct volume_work *w, struct task *task, const struct effect_data_backup *e)
@@ -56,7 +56,7 @@ static struct pool_result decode_result(const struct task *task, const struct ev
 bool copy_pause_on_result(struct tasks *tasks, const struct turn *t,
                           const struct event_data_moved *e)
 {
-    struct task *task = tasks_running(tasks, e->number);
+    struct task *task = tasks_find_running(tasks, e->number);
     struct arena mem = {0};
 
     if (!task || !task->order.len)
@@ -126,8 +126,8 @@ static void begin_pause(struct volume_work *w, struct locals *locals, struct tas
 {
     struct backup_order order = decode_order(task, &w->draft.mem);
     struct data_lock lock = {.mode = DATA_LOCK_CAPTURE,
-                             .set = order.task == BACKUP_TASK_POOL ? order.pool.set
-                                                                   : order.snapshots.set};
+                             .copy_set = order.task == BACKUP_TASK_POOL ? order.pool.set
+                                                                        : order.snapshots.set};
     struct buf encoded = {0};
 
     if (!list_writers(w, locals, &lock, &order))
@@ -139,7 +139,7 @@ static void begin_pause(struct volume_work *w, struct locals *locals, struct tas
     order.pause_ms = COPY_PAUSE_MAX_MS;
     backup_order_encode(&encoded, &order);
     emit_order(w, task,
-               &(struct effect_data_backup){.number = ++w->context->transfers,
+               &(struct effect_data_backup){.number = ++w->context->last_transfer_id,
                                             .workspace = buf_bytes(&task->workspace),
                                             .order = buf_bytes(&encoded),
                                             .pool = true});
@@ -148,12 +148,12 @@ static void begin_pause(struct volume_work *w, struct locals *locals, struct tas
     buf_deinit(&encoded);
 }
 
-void copy_pause_settle(struct volume_work *w, struct locals *locals)
+void copy_pause_reconcile(struct volume_work *w, struct locals *locals)
 {
     const struct data_lock *lock = &w->context->data_lock;
 
     /* Yield for one step, so that other waiters can take the lock before the next pause. */
-    if (lock->mode == DATA_LOCK_CAPTURE && !ulid_is_zero(&lock->set) && !is_pausing(w)) {
+    if (lock->mode == DATA_LOCK_CAPTURE && !ulid_is_zero(&lock->copy_set) && !is_pausing(w)) {
         resume_writers(w, locals);
         (void)volume_work_is_due(w, w->turn->now_us + KITH_MS);
         return;

@@ -13,8 +13,8 @@
 
 #define COPY_PAUSE_MAX_MS 10000 /* after this, the instances resume and the task fails */
 /* The next periodic snapshot waits at least this multiple of the last pause. */
-#define COPY_PAUSE_INTERVAL        20
-#define COPY_PAUSE_INTERVAL_MOVING 4
+#define COPY_PAUSE_FACTOR        20
+#define COPY_PAUSE_FACTOR_MOVING 4
 
 /* Emits the task's effect, and saves the order for resending. */
 void copy_pause_run(struct volume_work *w, struct task *task, const struct effect_data_backup *e);
@@ -22,6 +22,6 @@ void copy_pause_run(struct volume_work *w, struct task *task, const struct effec
 bool copy_pause_on_result(struct tasks *tasks, const struct turn *t,
                           const struct event_data_moved *e);
 /* Call after the owners of the tasks have called tasks_get(), and before tasks_sweep(). */
-void copy_pause_settle(struct volume_work *w, struct locals *locals);
+void copy_pause_reconcile(struct volume_work *w, struct locals *locals);
 
 #endif

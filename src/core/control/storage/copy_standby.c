@@ -30,19 +30,19 @@ static struct bytes probe_services(struct volume_work *w, const struct volume *f
     for (uint32_t k = 0; k < group.services_n; k++) {
         const struct service *s = group.services[k];
 
-        if (!service_active(c, s))
+        if (!service_is_active(c, s))
             continue;
         struct task *task = tasks_get(w->tasks, w->turn, TASK_PROBE, &s->id, &s->row.spec);
 
-        if (task->state == TASK_NEW ||
-            (task->state == TASK_FAILED && volume_work_is_due(w, task->at_us + COPY_PROBE_RETRY)))
-            task_run(task, preflight_start(w->context, w->turn, service_spec(c, s)));
+        if (task->state == TASK_NEW || (task->state == TASK_FAILED &&
+                                        volume_work_is_due(w, task->updated_us + COPY_PROBE_RETRY)))
+            task_set_running(task, preflight_start(w->context, w->turn, service_spec(c, s)));
         if (task->failures)
             why = arena_printf(&w->draft.mem, "cannot start " BYTES_FMT ": %s",
                                BYTES_ARG(s->row.name), buf_cstr(&task->why));
-        (void)blobs_want_all(w->blobs, w->context, w->turn, service_spec(c, s));
+        (void)blobs_ensure_all(w->blobs, w->context, w->turn, service_spec(c, s));
     }
-    return wire_text_make(&w->draft.mem, bytes_str(why), COPY_ROW_ERROR_MAX);
+    return wire_text_sanitize(&w->draft.mem, bytes_str(why), COPY_ROW_ERROR_MAX);
 }
 
 static bool is_set_mounted(const struct volume_work *w, const struct volume *first)
@@ -72,8 +72,8 @@ static void fetch_snapshot(struct volume_work *w, const struct volume *first)
 {
     const struct volume_pool *pool = &first->pool;
     struct task *task = copy_standby_fetch_task(w, first);
-    struct copy_row row = copy_work_outcome(w, &pool->set, task);
-    struct copy_snapshot next = copy_work_row(w, &first->home, &pool->set).snapshot;
+    struct copy_row row = copy_work_updated_row(w, &pool->set, task);
+    struct copy_snapshot next = copy_work_read(w, &first->home, &pool->set).snapshot;
     struct bytes probe_error = probe_services(w, first);
     int64_t now_ms = w->turn->wall_us / KITH_MS;
     bool should_fetch = node_is_alive(&w->context->catalog, &first->home) &&
@@ -82,7 +82,7 @@ static void fetch_snapshot(struct volume_work *w, const struct volume *first)
                         !is_takeover_pending(w, first, &row.snapshot) &&
                         (task->state == TASK_DONE || copy_work_may_try(w, task));
 
-    if (!row.error.len || (row.unfit && !task->rounds))
+    if (!row.error.len || (row.unfit && !task->runs))
         row.error = probe_error;
     row.unfit = probe_error.len > 0;
     row.final_failed = false;
@@ -113,8 +113,8 @@ static void promote_standby(struct volume_work *w, const struct volume *first)
 {
     const struct context *c = w->context;
     struct copy_snapshot copy =
-        copy_row_for(w->turn->state, &c->self, first, &w->draft.mem).snapshot;
-    struct copy_snapshot last = copy_work_row(w, &first->home, &first->pool.set).snapshot;
+        copy_row_clamped(w->turn->state, &c->self, first, &w->draft.mem).snapshot;
+    struct copy_snapshot last = copy_work_read(w, &first->home, &first->pool.set).snapshot;
     unsigned long long age_s = copy_age_ms(&copy, w->turn->wall_us / KITH_MS) / 1000;
     bool is_final = copy.final && ulid_equal(&copy.id, &last.id) &&
                     ulid_equal(&copy.generation, &first->pool.generation);
@@ -138,10 +138,11 @@ static void promote_standby(struct volume_work *w, const struct volume *first)
         next->target = next->previous = next->next_set = next->next_generation = (struct ulid){0};
         next->expected_n = 0;
         next->returned = false;
-        volume_work_note(w, v, "failed over from " BYTES_FMT " with a copy that was %llu s old%s",
-                         BYTES_ARG(old_home), age_s,
-                         is_final ? ", taken after its services had stopped"
-                                  : ", counting the time since the host failed");
+        volume_work_set_note(w, v,
+                             "failed over from " BYTES_FMT " with a copy that was %llu s old%s",
+                             BYTES_ARG(old_home), age_s,
+                             is_final ? ", taken after its services had stopped"
+                                      : ", counting the time since the host failed");
     }
     volume_draft_close(&w->draft);
 }
@@ -154,7 +155,7 @@ static void fail_over_if_home_down(struct volume_work *w, const struct volume *f
     if (c->leaving || node_is_alive(&c->catalog, &first->home))
         return;
     if (ulid_is_zero(&chosen) &&
-        copy_status_obstacle(&c->catalog, w->turn, first, &chosen, &w->draft.mem))
+        copy_status_find_obstacle(&c->catalog, w->turn, first, &chosen, &w->draft.mem))
         return;
     if (ulid_equal(&chosen, &c->self) &&
         copy_status_can_serve(&c->catalog, w->turn, first, &chosen) &&
@@ -174,7 +175,7 @@ static bool has_role_in_set(const struct volume_work *w, const struct ulid *set)
         if (!ulid_equal(&v->pool.set, set) && !ulid_equal(&v->next_set, set))
             continue;
         if (v->state == VOLUME_STATE_REMOVING
-                ? volume_is_left_on(v, self)
+                ? volume_has_leftover_on(v, self)
                 : ulid_equal(&v->home, self) || ulid_equal(&v->target, self) ||
                       copy_is_standby(v, self))
             return true;
@@ -210,7 +211,7 @@ static bool has_purged_since(const struct volume_work *w, kith_time since_us)
     const struct task *task = w->tasks->first;
 
     while (task &&
-           !(task->kind == TASK_PURGE && task->state == TASK_DONE && task->at_us > since_us))
+           !(task->kind == TASK_PURGE && task->state == TASK_DONE && task->updated_us > since_us))
         task = task->next;
     return task != NULL;
 }
@@ -220,7 +221,7 @@ static void drop_set(struct volume_work *w, const struct ulid *set)
     struct task *task = tasks_get(w->tasks, w->turn, TASK_DROP, set, set);
     const struct volume *first = copy_set_first(w->draft.base, set);
     struct pool_order order = {.task = POOL_TASK_DROP, .set = *set};
-    struct copy_row row = copy_work_outcome(w, set, task);
+    struct copy_row row = copy_work_updated_row(w, set, task);
 
     purge_retained(w, &row);
     if (first)
@@ -228,9 +229,10 @@ static void drop_set(struct volume_work *w, const struct ulid *set)
     row.snapshot = (struct copy_snapshot){0};
     row.fetching = (struct ulid){0};
     copy_work_write(w, set, task->state == TASK_DONE && !row.aside ? NULL : &row);
-    if (copy_work_may_try(w, task) || (task->state == TASK_DONE && row.aside &&
-                                       (has_purged_since(w, task->began_us) ||
-                                        volume_work_is_due(w, task->at_us + COPY_RETAINED_POLL))))
+    if (copy_work_may_try(w, task) ||
+        (task->state == TASK_DONE && row.aside &&
+         (has_purged_since(w, task->began_us) ||
+          volume_work_is_due(w, task->updated_us + COPY_RETAINED_POLL))))
         copy_work_run(w, task, &order,
                       /* from= */ NULL);
 }
@@ -252,7 +254,7 @@ static void drop_unneeded_sets(struct volume_work *w)
     buf_deinit(&sets);
 }
 
-void copy_standby_settle(struct volume_work *w)
+void copy_standby_reconcile(struct volume_work *w)
 {
     const struct ulid *self = &w->context->self;
     const struct volume *v;
@@ -265,6 +267,6 @@ void copy_standby_settle(struct volume_work *w)
         fail_over_if_home_down(w, v);
     }
     /* A host that lost its state may receive its rows before the volume table. */
-    if (w->draft.base->number)
+    if (w->draft.base->sequence)
         drop_unneeded_sets(w);
 }

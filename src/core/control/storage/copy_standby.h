@@ -15,7 +15,7 @@
 /* Interval for checking whether an operator has deleted retained data. */
 #define COPY_RETAINED_POLL (10 * KITH_MIN)
 
-void copy_standby_settle(struct volume_work *w);
+void copy_standby_reconcile(struct volume_work *w);
 
 /* The task that fetches the snapshots of v's set. It starts again with each move. */
 struct task *copy_standby_fetch_task(struct volume_work *w, const struct volume *v);

@@ -11,8 +11,8 @@ const struct volume *copy_work_first(const struct volume_work *w, const struct v
     return copy_set_first(w->draft.base, &v->pool.set);
 }
 
-void copy_work_edit(struct volume_work *w, const struct volume *first,
-                    const struct volume_pool *pool)
+void copy_work_set_pool(struct volume_work *w, const struct volume *first,
+                        const struct volume_pool *pool)
 {
     const struct volume *v;
 
@@ -57,12 +57,12 @@ void copy_work_run(struct volume_work *w, struct task *task, const struct pool_o
     const struct member *home = from ? members_get(w->context->catalog.members, from) : NULL;
     struct ulid_text name = ulid_text(ulid_is_zero(&order->volume) ? &order->set : &order->volume);
     struct effect_data_backup e = {
-        .number = ++w->context->transfers, .workspace = bytes_str(name.s), .pool = true};
+        .number = ++w->context->last_transfer_id, .workspace = bytes_str(name.s), .pool = true};
     struct buf encoded = {0}, header = {0};
-    struct backup_order whole = {.task = BACKUP_TASK_POOL, .pool = *order};
+    struct backup_order wrapper = {.task = BACKUP_TASK_POOL, .pool = *order};
 
-    list_directories(w, &whole.pool);
-    backup_order_encode(&encoded, &whole);
+    list_directories(w, &wrapper.pool);
+    backup_order_encode(&encoded, &wrapper);
     e.order = buf_bytes(&encoded);
     if (home) {
         copy_wanted_encode(&header, &(struct copy_wanted){order->set, order->snapshot.id});
@@ -81,7 +81,7 @@ bool copy_work_may_try(struct volume_work *w, const struct task *task)
 {
     if (task->state != TASK_FAILED)
         return task->state == TASK_NEW;
-    return volume_work_is_due(w, task->at_us +
+    return volume_work_is_due(w, task->updated_us +
                                      kith_time_min(COPY_RETRY * task->failures, COPY_RETRY_MAX));
 }
 
@@ -97,31 +97,31 @@ struct pool_result copy_work_result(struct volume_work *w, const struct task *ta
     return result;
 }
 
-struct copy_row copy_work_row(struct volume_work *w, const struct ulid *node,
-                              const struct ulid *set)
+struct copy_row copy_work_read(struct volume_work *w, const struct ulid *node,
+                               const struct ulid *set)
 {
     return copy_row_of(w->turn->state, node, set, &w->draft.mem);
 }
 
-struct copy_row copy_work_outcome(struct volume_work *w, const struct ulid *set,
-                                  const struct task *task)
+struct copy_row copy_work_updated_row(struct volume_work *w, const struct ulid *set,
+                                      const struct task *task)
 {
-    struct copy_row row = copy_work_row(w, &w->context->self, set);
+    struct copy_row row = copy_work_read(w, &w->context->self, set);
     struct pool_result result = copy_work_result(w, task);
 
     if (!ulid_is_zero(&result.snapshot.id))
         row.snapshot = result.snapshot;
     /* `aside` describes the data that this host retains from before a failover. */
-    if (task->rounds > task->failures) {
+    if (task->runs > task->failures) {
         row.aside = result.aside;
         row.aside_volumes = result.aside_volumes;
         row.aside_volumes_n = result.aside_volumes_n;
         row.fallback = result.fallback;
     }
-    if (task->rounds)
-        row.error = task->failures
-                        ? wire_text_make(&w->draft.mem, buf_bytes(&task->why), COPY_ROW_ERROR_MAX)
-                        : result.warning;
+    if (task->runs)
+        row.error = task->failures ? wire_text_sanitize(&w->draft.mem, buf_bytes(&task->why),
+                                                        COPY_ROW_ERROR_MAX)
+                                   : result.warning;
     return row;
 }
 
@@ -146,7 +146,7 @@ void copy_work_write(struct volume_work *w, const struct ulid *set, const struct
                              /* major= */ 0);
         return;
     }
-    if (row->aside > copy_work_row(w, &w->context->self, set).aside)
+    if (row->aside > copy_work_read(w, &w->context->self, set).aside)
         report_retained(w, set);
     copy_row_encode(&value, row);
     (void)context_put(w->context, w->turn, TABLE_ID_COPY, bytes_of(key.b, sizeof(key.b)),

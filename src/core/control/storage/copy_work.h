@@ -19,8 +19,8 @@
 /* The first volume of v's set. */
 const struct volume *copy_work_first(const struct volume_work *w, const struct volume *v);
 /* Sets `pool` in the draft for each volume of the set. */
-void copy_work_edit(struct volume_work *w, const struct volume *first,
-                    const struct volume_pool *pool);
+void copy_work_set_pool(struct volume_work *w, const struct volume *first,
+                        const struct volume_pool *pool);
 /* Makes `first` the pool's first standby, and removes `gone` from the standbys. */
 void copy_work_swap_standby(struct volume_work *w, struct volume_pool *pool,
                             const struct ulid *first, const struct ulid *gone);
@@ -33,11 +33,11 @@ bool copy_work_may_try(struct volume_work *w, const struct task *task);
 /* The result of the task's last successful run; zeroed if there was none. */
 struct pool_result copy_work_result(struct volume_work *w, const struct task *task);
 
-struct copy_row copy_work_row(struct volume_work *w, const struct ulid *node,
-                              const struct ulid *set);
+struct copy_row copy_work_read(struct volume_work *w, const struct ulid *node,
+                               const struct ulid *set);
 /* Returns this host's row, updated with the task's outcome. Does not write it. */
-struct copy_row copy_work_outcome(struct volume_work *w, const struct ulid *set,
-                                  const struct task *task);
+struct copy_row copy_work_updated_row(struct volume_work *w, const struct ulid *set,
+                                      const struct task *task);
 /* Writes this host's row for the set, or deletes it if `row` is NULL. */
 void copy_work_write(struct volume_work *w, const struct ulid *set, const struct copy_row *row);
 

@@ -19,7 +19,7 @@ static bool stays_here(const struct volume_work *w, const struct service_spec *s
                        const struct placement *p)
 {
     const struct context *c = w->context;
-    const struct volume *anchor = volumes_anchor(&c->catalog, spec);
+    const struct volume *anchor = volumes_find_anchor(&c->catalog, spec);
 
     if (anchor ? !ulid_equal(&anchor->home, &c->self) || volume_is_moving(anchor)
                : spec_has_volumes(spec))
@@ -70,7 +70,7 @@ static void create_directory(struct volume_work *w, const struct volume *v)
         return;
     }
     if (task->state == TASK_FAILED)
-        volume_work_note(w, v, "%s", buf_cstr(&task->why));
+        volume_work_set_note(w, v, "%s", buf_cstr(&task->why));
     if (copy_work_may_try(w, task))
         copy_work_run(
             w, task,
@@ -89,9 +89,9 @@ static bool may_release(struct volume_work *w, const struct volume *v)
         data_dirs_are_elsewhere(w->context, w->turn, &v->id))
         return false;
     const struct catalog *c = &w->context->catalog;
-    const struct service *s = volume_work_user(w, v);
+    const struct service *s = volume_work_find_user(w, v);
     const struct placement *p = first_placement(s);
-    struct data_location placed = hold_as_placed(c, p);
+    struct data_location placed = hold_locate_placed(c, p);
 
     if (s && spec_pools_directory(service_spec(c, s)))
         return false;
@@ -104,32 +104,33 @@ static bool may_release(struct volume_work *w, const struct volume *v)
 /* Whether the local view of the placement has the data on this host. */
 static bool is_placed_here(struct volume_work *w, const struct volume *v)
 {
-    const struct placement *p = first_placement(volume_work_user(w, v));
-    struct data_location placed = hold_as_placed(&w->context->catalog, p);
+    const struct placement *p = first_placement(volume_work_find_user(w, v));
+    struct data_location placed = hold_locate_placed(&w->context->catalog, p);
 
     return v->state != VOLUME_STATE_REMOVING && ulid_equal(&placed.node, &w->context->self) &&
            ulid_equal(&placed.lineage, &v->id);
 }
 
-static void settle_row(struct volume_work *w, const struct volume *v, bool is_here)
+static void reconcile_row(struct volume_work *w, const struct volume *v, bool is_here)
 {
     struct slot first = slot_ordinal(0);
     struct data_row row;
     bool has_row = data_dirs_read(w->context, w->turn, &v->id, &row, &w->draft.mem);
 
     if (has_row && !is_here && !is_placed_here(w, v))
-        data_dirs_forget(w->context, w->turn, &v->id);
+        data_dirs_delete_row(w->context, w->turn, &v->id);
     else if (!has_row && is_here && volume_directory_is_current(v->name))
-        data_dirs_arrived(w->context, w->turn, volume_directory_service(v->name), &first, &v->id);
+        data_dirs_finish_arrival(w->context, w->turn, volume_directory_service(v->name), &first,
+                                 &v->id);
 }
 
-static void settle_volume(struct volume_work *w, const struct volume *v)
+static void reconcile_volume(struct volume_work *w, const struct volume *v)
 {
     bool is_home = ulid_equal(&v->home, &w->context->self) && v->state != VOLUME_STATE_REMOVING;
 
-    settle_row(w, v, is_home);
+    reconcile_row(w, v, is_home);
     if (v->state != VOLUME_STATE_REMOVING && data_dirs_are_dropped(w->turn, &v->id) &&
-        !volume_work_user(w, v))
+        !volume_work_find_user(w, v))
         volume_work_remove(w, v);
     else if (is_home && v->state == VOLUME_STATE_CREATING)
         create_directory(w, v);
@@ -137,7 +138,7 @@ static void settle_volume(struct volume_work *w, const struct volume *v)
         volume_draft_release(&w->draft, v);
 }
 
-void directory_volumes_settle(struct volume_work *w)
+void directory_volumes_reconcile(struct volume_work *w)
 {
     const struct catalog *c = &w->context->catalog;
     const struct service *s;
@@ -145,13 +146,13 @@ void directory_volumes_settle(struct volume_work *w)
 
     VOLUMES_FOREACH (v, w) {
         if (volume_is_directory(v->name))
-            settle_volume(w, v);
+            reconcile_volume(w, v);
     }
-    if (!c->copied || w->context->leaving)
+    if (!c->with_copies_n || w->context->leaving)
         return;
     SERVICES_FOREACH(s, c)
     {
-        if (s->copied && service_exists(c, s))
+        if (s->has_copies && service_exists(c, s))
             register_directory(w, s);
     }
 }

@@ -11,6 +11,6 @@
 #include "core/control/storage/volume_work.h"
 
 /* Registers and releases directories, and keeps this host's rows in table `data` consistent with the volumes' homes. */
-void directory_volumes_settle(struct volume_work *w);
+void directory_volumes_reconcile(struct volume_work *w);
 
 #endif

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-bool image_catalog_concerns(const struct row *spec)
+bool image_catalog_row_has_image(const struct row *spec)
 {
     struct arena mem = {0};
     struct spec_row row;
@@ -46,7 +46,7 @@ static struct image_host host_of(const struct context *c, const struct member *m
         .uri = member_uri(m, ADDR_ROLE_BULK)};
 }
 
-uint32_t image_catalog_others(const struct context *c, struct image_host *ret, uint32_t max)
+uint32_t image_catalog_list_peers(const struct context *c, struct image_host *ret, uint32_t max)
 {
     uint32_t n = 0;
 
@@ -79,12 +79,12 @@ static void add_version(struct listing *l, const struct service *s, const struct
 
 static void add_service(struct listing *l, const struct service *s)
 {
-    struct ulid applied = service_applied(s), before;
+    struct ulid applied = service_applied_version(s), before;
 
     add_version(l, s, &s->row.spec);
     if (!ulid_equal(&applied, &s->row.spec))
         add_version(l, s, &applied);
-    if (version_before(l->turn->state, &s->id, &s->row.spec, &before))
+    if (version_find_previous(l->turn->state, &s->id, &s->row.spec, &before))
         add_version(l, s, &before);
 }
 
@@ -142,7 +142,7 @@ static void read_rows(const struct listing *l, const struct context *c, const st
         struct named_image *image = image_of(l, row);
 
         if (image && !m)
-            image->here = true;
+            image->is_local = true;
         else if (image && image->hosts && image->holders < IMAGE_CATALOG_HOLDERS)
             image->hosts[image->holders++] = host_of(c, m);
     }
@@ -169,7 +169,7 @@ static uint32_t add_other_hosts(const struct context *c, struct named_image *ima
 static struct image_entry *find_hosts(const struct listing *l, const struct context *c)
 {
     struct image_entry *entries = arena_array(l->mem, l->count + 1, sizeof(*entries));
-    bool shared = members_feature(c->catalog.members) >= FEATURE_IMAGES;
+    bool shared = members_feature_level(c->catalog.members) >= FEATURE_IMAGES;
 
     for (uint32_t k = 0; shared && k < l->count; k++) {
         struct named_image *image = &l->items[k];
@@ -195,7 +195,7 @@ static struct image_entry *find_hosts(const struct listing *l, const struct cont
 struct named_images image_catalog_make(const struct context *c, const struct turn *t,
                                        const struct ulid *services, size_t count, struct arena *mem)
 {
-    struct pushed_references pushed = pushed_tags_kept(t->state, services, count, mem);
+    struct pushed_references pushed = pushed_tags_list_kept(t->state, services, count, mem);
     struct listing l = {t, arena_array(mem, 3 * count + pushed.count + 1, sizeof(*l.items)), 0,
                         mem};
 

@@ -9,7 +9,7 @@ struct named_image {
     struct bytes reference;
     bool current;                  /* used by a desired version, not only kept for a rollback */
     const struct service *service; /* one of the services that use the image; may be NULL */
-    bool here;                     /* this host has the image */
+    bool is_local;                 /* this host has the image */
     uint32_t holders;         /* number of other live hosts with the image; 0 if it is not pinned */
     struct image_host *hosts; /* sources, holders first; NULL if hosts do not share the image */
 };
@@ -20,16 +20,16 @@ struct named_images {
 };
 
 /* Whether a row of table `spec` refers to an image. */
-bool image_catalog_concerns(const struct row *spec);
+bool image_catalog_row_has_image(const struct row *spec);
 
 /* Lists the images of each service's desired version, its predecessor and the last applied version, even if the
- * service is stopped. Adds all images of pushed_tags_kept(). Allocates in `mem`. */
+ * service is stopped. Adds all images of pushed_tags_list_kept(). Allocates in `mem`. */
 struct named_images image_catalog_make(const struct context *c, const struct turn *t,
                                        const struct ulid *services, size_t count,
                                        struct arena *mem);
 
 /* Lists up to `max` other live hosts, and returns their number. They are in id order starting after this host, which
  * spreads the requests of different hosts. */
-uint32_t image_catalog_others(const struct context *c, struct image_host *ret, uint32_t max);
+uint32_t image_catalog_list_peers(const struct context *c, struct image_host *ret, uint32_t max);
 
 #endif

@@ -18,7 +18,7 @@
 struct standby_copy {
     struct standby_copy *next;
     struct buf reference;
-    uint64_t number; /* identifies the running copy; 0 while waiting for due_us */
+    uint64_t task_id; /* identifies the running copy; 0 while waiting for due_us */
     kith_time due_us, backoff_us;
 };
 
@@ -42,11 +42,11 @@ static uint64_t send_order(struct context *c, struct turn *t, enum images_task t
                            struct bytes payload)
 {
     effects_add(t->out, &(struct effect){.kind = EFFECT_IMAGES,
-                                         .images = {.number = ++c->transfers,
+                                         .images = {.number = ++c->last_transfer_id,
                                                     .task = task,
                                                     .cluster = t->post->cluster,
                                                     .order = payload}});
-    return c->transfers;
+    return c->last_transfer_id;
 }
 
 /* ---- services with images ---- */
@@ -74,9 +74,9 @@ static bool has_service(const struct buf *ids, const uint8_t *id)
     return at < ids->len && memcmp(ids->data + at, id, ID_BYTES) == 0;
 }
 
-static void note_spec(struct buf *ids, const struct row *row)
+static void track_service(struct buf *ids, const struct row *row)
 {
-    if (has_service(ids, row->key.data) || !image_catalog_concerns(row))
+    if (has_service(ids, row->key.data) || !image_catalog_row_has_image(row))
         return;
     size_t at = find_service(ids, row->key.data);
 
@@ -106,7 +106,7 @@ static bool is_in_use(const struct image_copies *all)
 static void load_services(struct image_copies *all, const struct context *c, const struct turn *t)
 {
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_SPEC, &row);)
-        note_spec(&all->services, &row);
+        track_service(&all->services, &row);
     all->loaded = true;
     all->has_tags = pushed_tags_exist(t->state);
     all->stale = is_in_use(all) || state_first(t->state, TABLE_ID_IMAGE, ulid_bytes(&c->self));
@@ -126,7 +126,7 @@ void image_copies_on_row(struct image_copies *all, struct context *c, const stru
         state_first(t->state, TABLE_ID_IMAGE, ulid_bytes(&c->self)))
         all->prune_due = all->stale = c->dirty = true;
     if (row->table == TABLE_ID_SPEC && all->loaded)
-        note_spec(&all->services, row);
+        track_service(&all->services, row);
     if (of_service ? has_service(&all->services, row->key.data) : of_hosts && is_in_use(all))
         all->stale = c->dirty = true;
     if (pushed_tags_is_row(row)) {
@@ -180,11 +180,11 @@ static uint32_t own_rank(const struct context *c, const struct named_image *imag
 }
 
 /* How many more hosts should have the image for a failover. */
-static uint32_t standbys_missing(const struct context *c, const struct named_image *image)
+static uint32_t count_missing_standbys(const struct context *c, const struct named_image *image)
 {
     uint32_t standbys = 0;
 
-    if (!image->service || !service_wanted(&c->catalog, image->service) ||
+    if (!image->service || !service_wanted_count(&c->catalog, image->service) ||
         image->holders >= IMAGE_CATALOG_HOLDERS)
         return 0;
     for (uint32_t k = 0; k < image->holders; k++) {
@@ -218,7 +218,7 @@ static uint64_t budget_left(const struct context *c, const struct turn *t,
     for (uint32_t k = 0; k < named->catalog.images_n; k++) {
         const struct named_image *image = &named->items[k];
 
-        if (image->here && image->current && image->service &&
+        if (image->is_local && image->current && image->service &&
             !service_is_placed_on(image->service, &c->self))
             used += size_of(c, t, image);
     }
@@ -230,15 +230,15 @@ static uint64_t budget_left(const struct context *c, const struct turn *t,
 static kith_time copy_delay(const struct context *c, const struct turn *t,
                             const struct named_image *image, uint64_t *budget)
 {
-    if (image_reference_is_pushed(image->reference) && !image->here && image->holders == 1) {
+    if (image_reference_is_pushed(image->reference) && !image->is_local && image->holders == 1) {
         uint32_t before = own_rank(c, image);
 
         return before < IMAGE_COPIES_CANDIDATES ? before * IMAGE_COPIES_PUSHED_STAGGER : KITH_NEVER;
     }
-    if (!image->current || image->here || !image->holders)
+    if (!image->current || image->is_local || !image->holders)
         return KITH_NEVER;
     bool able = could_take_over(c, image, members_get(c->catalog.members, &c->self));
-    uint32_t missing = able ? standbys_missing(c, image) : 0;
+    uint32_t missing = able ? count_missing_standbys(c, image) : 0;
     uint64_t bytes = missing ? size_of(c, t, image) : 0;
 
     if (bytes > *budget)
@@ -298,14 +298,14 @@ static kith_time start_copy(struct image_copies *all, struct context *c, struct 
     struct standby_copy *first = all->copies;
 
     for (struct standby_copy *copy = all->copies; copy; copy = copy->next) {
-        if (copy->number)
+        if (copy->task_id)
             return KITH_NEVER;
         if (copy->due_us < first->due_us)
             first = copy;
     }
     if (!first || t->now_us < first->due_us)
         return first ? first->due_us : KITH_NEVER;
-    first->number = send_order(c, t, IMAGES_TASK_COPY, buf_bytes(&first->reference));
+    first->task_id = send_order(c, t, IMAGES_TASK_COPY, buf_bytes(&first->reference));
     return KITH_NEVER;
 }
 
@@ -326,7 +326,7 @@ static void send_catalog(struct image_copies *all, struct context *c, struct tur
     struct named_images named = make_catalog(all, c, t, &mem);
 
     image_catalog_encode(&encoded, &named.catalog);
-    all->number = send_order(c, t, IMAGES_TASK_CATALOG, buf_bytes(&encoded));
+    all->catalog_task_id = send_order(c, t, IMAGES_TASK_CATALOG, buf_bytes(&encoded));
     all->sent_us = t->now_us;
     all->stale = false;
     plan_copies(all, c, t, &named);
@@ -342,7 +342,7 @@ static void store_inventory(struct context *c, struct turn *t, const struct even
 
     if (e->why.len)
         effect_log(t->out, LOG_WARN_, BYTES_FMT, BYTES_ARG(e->why));
-    if (members_feature(c->catalog.members) >= FEATURE_IMAGES &&
+    if (members_feature_level(c->catalog.members) >= FEATURE_IMAGES &&
         image_inventory_decode(&inventory, e->result, &mem, &err) == 0)
         image_rows_write(c, t, &inventory);
     arena_deinit(&mem);
@@ -351,21 +351,21 @@ static void store_inventory(struct context *c, struct turn *t, const struct even
 void image_copies_on_result(struct image_copies *all, struct context *c, struct turn *t,
                             const struct event_data_moved *e)
 {
-    if (all->number && e->number == all->number) {
-        all->number = 0;
+    if (all->catalog_task_id && e->number == all->catalog_task_id) {
+        all->catalog_task_id = 0;
         store_inventory(c, t, e);
         if (all->prune_due && !all->stale) { /* the store has the latest catalog */
             all->prune_due = false;
-            all->prune_number = send_order(c, t, IMAGES_TASK_PRUNE, (struct bytes){0});
+            all->prune_task_id = send_order(c, t, IMAGES_TASK_PRUNE, (struct bytes){0});
         }
         return;
     }
-    all->stale |= all->prune_number && e->number == all->prune_number;
+    all->stale |= all->prune_task_id && e->number == all->prune_task_id;
     all->stale |= is_in_use(all); /* a copy or a probe may have fetched an image */
     for (struct standby_copy *copy = all->copies; copy; copy = copy->next) {
-        if (!copy->number || copy->number != e->number)
+        if (!copy->task_id || copy->task_id != e->number)
             continue;
-        copy->number = 0;
+        copy->task_id = 0;
         copy->due_us = t->now_us + copy->backoff_us;
         copy->backoff_us = kith_time_min(2 * copy->backoff_us, IMAGE_COPIES_RETRY_MAX);
         if (e->why.len)
@@ -414,22 +414,22 @@ static uint64_t hash_container_pids(const struct locals *locals)
     return sum;
 }
 
-kith_time image_copies_settle(struct image_copies *all, const struct locals *locals,
-                              struct context *c, struct turn *t)
+kith_time image_copies_reconcile(struct image_copies *all, const struct locals *locals,
+                                 struct context *c, struct turn *t)
 {
     if (!all->loaded)
         load_services(all, c, t);
     if (!is_in_use(all) && !all->stale)
         return KITH_NEVER;
-    uint64_t processes = hash_container_pids(locals);
+    uint64_t pids_hash = hash_container_pids(locals);
 
-    all->stale |= processes != all->processes; /* a start may have fetched an image */
-    all->processes = processes;
+    all->stale |= pids_hash != all->pids_hash; /* a start may have fetched an image */
+    all->pids_hash = pids_hash;
     kith_time pause_us =
         t->now_us < all->fast_until_us ? IMAGE_COPIES_FAST_INTERVAL : IMAGE_COPIES_INTERVAL;
     kith_time due_us = all->sent_us + (all->stale ? pause_us : IMAGE_COPIES_REFRESH);
 
-    if (!all->number && t->now_us >= due_us)
+    if (!all->catalog_task_id && t->now_us >= due_us)
         send_catalog(all, c, t);
-    return kith_time_min(all->number ? KITH_NEVER : due_us, start_copy(all, c, t));
+    return kith_time_min(all->catalog_task_id ? KITH_NEVER : due_us, start_copy(all, c, t));
 }

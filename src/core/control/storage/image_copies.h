@@ -45,11 +45,11 @@ struct image_copies {    /* valid when zeroed */
     bool stale;          /* the catalog or the inventory may have changed */
     bool has_tags;       /* pushed tags exist */
     kith_time fast_until_us;
-    uint64_t processes; /* a checksum of the containers that run here */
-    uint64_t number;    /* identifies the catalog request in flight; 0 if none */
-    kith_time sent_us;  /* when the last catalog was sent */
+    uint64_t pids_hash;       /* a checksum of the containers that run here */
+    uint64_t catalog_task_id; /* identifies the catalog request in flight; 0 if none */
+    kith_time sent_us;        /* when the last catalog was sent */
     bool prune_due;
-    uint64_t prune_number; /* identifies the last prune request */
+    uint64_t prune_task_id; /* identifies the last prune request */
     struct standby_copy *copies;
 };
 
@@ -66,7 +66,7 @@ void image_copies_prune(struct context *c, struct turn *t, const struct incoming
 void image_copies_on_result(struct image_copies *all, struct context *c, struct turn *t,
                             const struct event_data_moved *e);
 /* Returns the next deadline. */
-kith_time image_copies_settle(struct image_copies *all, const struct locals *locals,
-                              struct context *c, struct turn *t);
+kith_time image_copies_reconcile(struct image_copies *all, const struct locals *locals,
+                                 struct context *c, struct turn *t);
 
 #endif

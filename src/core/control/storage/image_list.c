@@ -14,9 +14,9 @@ struct fact {
     bool kept;
 };
 
-static void add_fact(struct buf *all, struct fact m)
+static void add_fact(struct buf *all, struct fact fact)
 {
-    buf_append(all, &m, sizeof(m));
+    buf_append(all, &fact, sizeof(fact));
 }
 
 static void add_hosts(struct buf *all, const struct context *c, const struct turn *t,
@@ -53,8 +53,8 @@ static void add_services(struct buf *all, const struct context *c, struct arena 
 static int compare_facts(const void *a, const void *b)
 {
     const struct fact *x = a, *y = b;
-    int order =
-        bytes_compare(image_reference_plain(x->reference), image_reference_plain(y->reference));
+    int order = bytes_compare(image_reference_strip_login(x->reference),
+                              image_reference_strip_login(y->reference));
 
     if (!order)
         order = bytes_compare(x->host, y->host);
@@ -65,10 +65,10 @@ static int compare_facts(const void *a, const void *b)
 static size_t merge_facts(struct image_info *ret, const struct fact *all, size_t n,
                           struct arena *mem)
 {
-    struct bytes reference = image_reference_plain(all[0].reference);
+    struct bytes reference = image_reference_strip_login(all[0].reference);
     size_t count = 0;
 
-    while (count < n && bytes_equal(image_reference_plain(all[count].reference), reference))
+    while (count < n && bytes_equal(image_reference_strip_login(all[count].reference), reference))
         count++;
     struct bytes *hosts = arena_array(mem, count, sizeof(*hosts));
     struct bytes *services = arena_array(mem, count, sizeof(*services));
@@ -77,16 +77,16 @@ static size_t merge_facts(struct image_info *ret, const struct fact *all, size_t
                                .digest = image_reference_digest(reference),
                                .hosts = hosts,
                                .services = services};
-    for (const struct fact *m = all; m < all + count; m++) {
-        bool new_host = m->host.len && (m == all || !bytes_equal(m->host, m[-1].host));
+    for (const struct fact *fact = all; fact < all + count; fact++) {
+        bool new_host = fact->host.len && (fact == all || !bytes_equal(fact->host, fact[-1].host));
 
-        ret->kept |= m->kept;
-        ret->bytes = m->bytes > ret->bytes ? m->bytes : ret->bytes;
+        ret->kept |= fact->kept;
+        ret->bytes = fact->bytes > ret->bytes ? fact->bytes : ret->bytes;
         ret->copies += new_host;
         if (new_host && ret->hosts_n < IMAGE_INFO_HOSTS_MAX_ITEMS)
-            hosts[ret->hosts_n++] = m->host;
-        if (m->service.len && ret->services_n < IMAGE_INFO_SERVICES_MAX_ITEMS)
-            services[ret->services_n++] = m->service;
+            hosts[ret->hosts_n++] = fact->host;
+        if (fact->service.len && ret->services_n < IMAGE_INFO_SERVICES_MAX_ITEMS)
+            services[ret->services_n++] = fact->service;
     }
     return count;
 }

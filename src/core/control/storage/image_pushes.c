@@ -10,7 +10,7 @@
 
 struct push_request {
     struct push_request *next;
-    uint64_t number;
+    uint64_t task_id;
     enum images_task task;
     struct waiter client;
 };
@@ -42,23 +42,23 @@ void image_pushes_deinit(struct image_pushes *all)
 
 /* ---- get_pushed ---- */
 
-static uint32_t count_copies(struct push_context *x, struct bytes pinned)
+static uint32_t count_copies(struct push_context *ctx, struct bytes pinned)
 {
-    const struct members *members = x->c->catalog.members;
+    const struct members *members = ctx->c->catalog.members;
     uint32_t copies = 0;
 
     for (const struct member *m = members_first(members); m; m = members_next(members, m))
-        copies +=
-            node_is_alive(&x->c->catalog, &m->id) && image_rows_has(x->t->state, &m->id, pinned);
+        copies += node_is_alive(&ctx->c->catalog, &m->id) &&
+                  image_rows_has(ctx->t->state, &m->id, pinned);
     return copies;
 }
 
-static void describe_hosts(struct push_context *x, struct pushed_images *ret)
+static void describe_hosts(struct push_context *ctx, struct pushed_images *ret)
 {
-    const struct members *members = x->c->catalog.members;
-    const struct member *self = members_get(members, &x->c->self);
+    const struct members *members = ctx->c->catalog.members;
+    const struct member *self = members_get(members, &ctx->c->self);
     struct bytes *others =
-        arena_array(&x->mem, PUSHED_IMAGES_OTHER_ARCHITECTURES_MAX_ITEMS, sizeof(*others));
+        arena_array(&ctx->mem, PUSHED_IMAGES_OTHER_ARCHITECTURES_MAX_ITEMS, sizeof(*others));
 
     if (self && self->row)
         ret->architecture = self->row->architecture;
@@ -66,7 +66,7 @@ static void describe_hosts(struct push_context *x, struct pushed_images *ret)
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         uint32_t i = 0;
 
-        if (!m->row || !node_is_alive(&x->c->catalog, &m->id))
+        if (!m->row || !node_is_alive(&ctx->c->catalog, &m->id))
             continue;
         if (!m->row->architecture.len || bytes_equal(m->row->architecture, ret->architecture)) {
             ret->wanted += ret->wanted < IMAGE_PUSHES_COPIES;
@@ -79,24 +79,25 @@ static void describe_hosts(struct push_context *x, struct pushed_images *ret)
     }
 }
 
-static bool handle_get_pushed(struct push_context *x)
+static bool handle_get_pushed(struct push_context *ctx)
 {
     struct get_pushed request;
     struct buf out = {0};
 
-    if (get_pushed_decode(&request, x->in->payload, &x->mem, &x->err) != 0)
+    if (get_pushed_decode(&request, ctx->in->payload, &ctx->mem, &ctx->err) != 0)
         return false;
     struct image_owner owner = image_reference_owner_for(request.stack, request.service);
-    struct pushed_image *images = arena_array(&x->mem, request.names_n + 1, sizeof(*images));
+    struct pushed_image *images = arena_array(&ctx->mem, request.names_n + 1, sizeof(*images));
     struct pushed_images response = {.images = images, .images_n = request.names_n};
 
     for (uint32_t i = 0; i < request.names_n; i++) {
-        if (pushed_tags_find(x->t->state, owner, request.names[i], &images[i].facts, &x->mem))
-            images[i].copies = count_copies(x, pushed_tags_pinned(&images[i].facts, &x->mem));
+        if (pushed_tags_find(ctx->t->state, owner, request.names[i], &images[i].facts, &ctx->mem))
+            images[i].copies =
+                count_copies(ctx, pushed_tags_pinned_ref(&images[i].facts, &ctx->mem));
     }
-    describe_hosts(x, &response);
+    describe_hosts(ctx, &response);
     pushed_images_encode(&out, &response);
-    reply_send(x->t, x->in, WIRE_PUSHED_IMAGES, &out);
+    reply_send(ctx->t, ctx->in, WIRE_PUSHED_IMAGES, &out);
     buf_deinit(&out);
     return true;
 }
@@ -104,90 +105,93 @@ static bool handle_get_pushed(struct push_context *x)
 /* ---- changes ---- */
 
 /* Returns false after sending an error response. */
-static bool admit_request(struct push_context *x, struct bytes reference)
+static bool admit_request(struct push_context *ctx, struct bytes reference)
 {
-    if (!reference.len || !bytes_equal(reference, image_reference_pushed((struct image_owner){0},
-                                                                         reference, &x->mem)))
-        turn_fail(x->t, x->in, FAIL_CODE_BAD_REQUEST,
+    if (!reference.len || !bytes_equal(reference, image_reference_for_push((struct image_owner){0},
+                                                                           reference, &ctx->mem)))
+        turn_fail(ctx->t, ctx->in, FAIL_CODE_BAD_REQUEST,
                   "the reference of a pushed image is pushed:OWNER/NAME:TAG");
-    else if (members_feature(x->c->catalog.members) < FEATURE_IMAGES)
-        turn_fail(x->t, x->in, FAIL_CODE_REJECTED,
+    else if (members_feature_level(ctx->c->catalog.members) < FEATURE_IMAGES)
+        turn_fail(ctx->t, ctx->in, FAIL_CODE_REJECTED,
                   "some hosts run a version without pushed images: upgrade them first");
-    else if (x->all->count >= IMAGE_PUSHES_REQUESTS_MAX)
-        turn_fail(x->t, x->in, FAIL_CODE_BUSY, "this host is receiving too many images: try again");
+    else if (ctx->all->count >= IMAGE_PUSHES_REQUESTS_MAX)
+        turn_fail(ctx->t, ctx->in, FAIL_CODE_BUSY,
+                  "this host is receiving too many images: try again");
     else
         return true;
     return false;
 }
 
-static void start_task(struct push_context *x, enum images_task task, struct bytes order)
+static void start_task(struct push_context *ctx, enum images_task task, struct bytes order)
 {
     struct push_request *r = mem_alloc(sizeof(*r));
 
-    *r = (struct push_request){x->all->requests, ++x->c->transfers, task, waiter_of(x->in)};
-    x->all->requests = r;
-    x->all->count++;
-    effects_add(x->t->out, &(struct effect){.kind = EFFECT_IMAGES,
-                                            .images = {.number = r->number,
-                                                       .task = task,
-                                                       .cluster = x->t->post->cluster,
-                                                       .order = order}});
+    *r = (struct push_request){ctx->all->requests, ++ctx->c->last_transfer_id, task,
+                               waiter_of(ctx->in)};
+    ctx->all->requests = r;
+    ctx->all->count++;
+    effects_add(ctx->t->out, &(struct effect){.kind = EFFECT_IMAGES,
+                                              .images = {.number = r->task_id,
+                                                         .task = task,
+                                                         .cluster = ctx->t->post->cluster,
+                                                         .order = order}});
 }
 
-static bool handle_push_image(struct push_context *x)
+static bool handle_push_image(struct push_context *ctx)
 {
     struct push_order order = {0};
     struct buf encoded = {0};
 
-    if (push_image_decode(&order.request, x->in->payload, &x->mem, &x->err) != 0)
+    if (push_image_decode(&order.request, ctx->in->payload, &ctx->mem, &ctx->err) != 0)
         return false;
-    if (!admit_request(x, order.request.reference))
+    if (!admit_request(ctx, order.request.reference))
         return true;
-    if (!pushed_tags_can_put(x->t->state, order.request.reference)) {
-        turn_fail(x->t, x->in, FAIL_CODE_REJECTED,
+    if (!pushed_tags_can_put(ctx->t->state, order.request.reference)) {
+        turn_fail(ctx->t, ctx->in, FAIL_CODE_REJECTED,
                   "an owner has at most %u pushed tags: remove some with `kith push --untag`",
                   PUSHED_TAGS_MAX);
         return true;
     }
-    struct bytes previous = pushed_tags_previous(x->t->state, order.request.reference, &x->mem);
+    struct bytes previous =
+        pushed_tags_find_previous(ctx->t->state, order.request.reference, &ctx->mem);
 
-    if (previous.len && !image_rows_has(x->t->state, &x->c->self, previous) &&
-        count_copies(x, previous))
+    if (previous.len && !image_rows_has(ctx->t->state, &ctx->c->self, previous) &&
+        count_copies(ctx, previous))
         order.previous = previous;
     push_order_encode(&encoded, &order);
-    start_task(x, IMAGES_TASK_PUSH, buf_bytes(&encoded));
+    start_task(ctx, IMAGES_TASK_PUSH, buf_bytes(&encoded));
     buf_deinit(&encoded);
     return true;
 }
 
-static bool handle_put_layer(struct push_context *x)
+static bool handle_put_layer(struct push_context *ctx)
 {
     struct put_layer part;
 
-    if (put_layer_decode(&part, x->in->payload, &x->mem, &x->err) != 0)
+    if (put_layer_decode(&part, ctx->in->payload, &ctx->mem, &ctx->err) != 0)
         return false;
-    if (!blob_digest_ok(part.blob) || part.offset > part.size ||
+    if (!blob_digest_is_valid(part.blob) || part.offset > part.size ||
         part.data.len > part.size - part.offset)
-        turn_fail(x->t, x->in, FAIL_CODE_BAD_REQUEST,
+        turn_fail(ctx->t, ctx->in, FAIL_CODE_BAD_REQUEST,
                   "a part of a layer needs a SHA-256 and data within the stated size");
-    else if (admit_request(x, part.reference))
-        start_task(x, IMAGES_TASK_LAYER, x->in->payload);
+    else if (admit_request(ctx, part.reference))
+        start_task(ctx, IMAGES_TASK_LAYER, ctx->in->payload);
     return true;
 }
 
-static bool handle_untag(struct push_context *x)
+static bool handle_untag(struct push_context *ctx)
 {
     struct untag_image request;
-    struct waiter client = waiter_of(x->in);
+    struct waiter client = waiter_of(ctx->in);
 
-    if (untag_image_decode(&request, x->in->payload, &x->mem, &x->err) != 0)
+    if (untag_image_decode(&request, ctx->in->payload, &ctx->mem, &ctx->err) != 0)
         return false;
-    if (!admit_request(x, request.reference))
+    if (!admit_request(ctx, request.reference))
         return true;
-    if (pushed_tags_delete(x->c, x->t, request.reference))
-        waiter_done(&client, x->t, (struct bytes){0});
+    if (pushed_tags_delete(ctx->c, ctx->t, request.reference))
+        waiter_respond_done(&client, ctx->t, (struct bytes){0});
     else
-        turn_fail(x->t, x->in, FAIL_CODE_REJECTED, "there is no tag " BYTES_FMT,
+        turn_fail(ctx->t, ctx->in, FAIL_CODE_REJECTED, "there is no tag " BYTES_FMT,
                   BYTES_ARG(request.reference));
     return true;
 }
@@ -195,16 +199,16 @@ static bool handle_untag(struct push_context *x)
 void image_pushes_receive(struct image_pushes *all, struct context *c, struct turn *t,
                           const struct incoming *in)
 {
-    struct push_context x = {.all = all, .c = c, .t = t, .in = in};
+    struct push_context ctx = {.all = all, .c = c, .t = t, .in = in};
     uint32_t kind = in->envelope->kind;
-    bool readable = kind == WIRE_GET_PUSHED   ? handle_get_pushed(&x)
-                    : kind == WIRE_PUSH_IMAGE ? handle_push_image(&x)
-                    : kind == WIRE_PUT_LAYER  ? handle_put_layer(&x)
-                                              : handle_untag(&x);
+    bool readable = kind == WIRE_GET_PUSHED   ? handle_get_pushed(&ctx)
+                    : kind == WIRE_PUSH_IMAGE ? handle_push_image(&ctx)
+                    : kind == WIRE_PUT_LAYER  ? handle_put_layer(&ctx)
+                                              : handle_untag(&ctx);
 
     if (!readable)
-        reply_bad(t, in, &x.err);
-    arena_deinit(&x.mem);
+        reply_malformed(t, in, &ctx.err);
+    arena_deinit(&ctx.mem);
 }
 
 static void finish_push(const struct push_request *r, struct context *c, struct turn *t,
@@ -225,7 +229,7 @@ bool image_pushes_on_result(struct image_pushes *all, struct context *c, struct 
 {
     struct push_request **at = &all->requests;
 
-    while (*at && (*at)->number != e->number)
+    while (*at && (*at)->task_id != e->number)
         at = &(*at)->next;
     if (!*at)
         return false;

@@ -8,7 +8,7 @@
 
 struct tag_request {
     struct tag_request *next;
-    uint64_t number;
+    uint64_t task_id;
     struct waiter client;
 };
 
@@ -58,14 +58,14 @@ static void start_resolve(struct image_tags *all, struct context *c, struct turn
     struct tag_request *r = mem_alloc(sizeof(*r));
     struct buf encoded = {0};
 
-    *r = (struct tag_request){all->requests, ++c->transfers, waiter_of(in)};
+    *r = (struct tag_request){all->requests, ++c->last_transfer_id, waiter_of(in)};
     all->requests = r;
     all->count++;
-    order.hosts_n = image_catalog_others(c, hosts, RESOLVE_ORDER_HOSTS_MAX_ITEMS);
+    order.hosts_n = image_catalog_list_peers(c, hosts, RESOLVE_ORDER_HOSTS_MAX_ITEMS);
     add_logins(&order, c, t, in);
     resolve_order_encode(&encoded, &order);
     effects_add(t->out, &(struct effect){.kind = EFFECT_IMAGES,
-                                         .images = {.number = r->number,
+                                         .images = {.number = r->task_id,
                                                     .task = IMAGES_TASK_RESOLVE,
                                                     .cluster = t->post->cluster,
                                                     .order = buf_bytes(&encoded)}});
@@ -89,8 +89,8 @@ void image_tags_resolve(struct image_tags *all, struct context *c, struct turn *
     struct wire_error err;
 
     if (resolve_images_decode(&request, in->payload, &mem, &err) != 0)
-        reply_bad(t, in, &err);
-    else if (members_feature(c->catalog.members) < FEATURE_IMAGES)
+        reply_malformed(t, in, &err);
+    else if (members_feature_level(c->catalog.members) < FEATURE_IMAGES)
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "some hosts run a version that cannot pin images: upgrade them first");
     else if (!request.references_n)
@@ -106,7 +106,7 @@ bool image_tags_on_result(struct image_tags *all, struct turn *t, const struct e
 {
     struct tag_request **at = &all->requests;
 
-    while (*at && (*at)->number != e->number)
+    while (*at && (*at)->task_id != e->number)
         at = &(*at)->next;
     if (!*at)
         return false;

@@ -27,8 +27,8 @@ bool pushed_tags_find(const struct state *state, struct image_owner owner, struc
                       struct image_facts *ret, struct arena *mem)
 {
     struct image_owner cluster = {.kind = IMAGE_OWNER_CLUSTER};
-    bool found = read_tag(state, image_reference_pushed(owner, name, mem), ret, mem) ||
-                 read_tag(state, image_reference_pushed(cluster, name, mem), ret, mem);
+    bool found = read_tag(state, image_reference_for_push(owner, name, mem), ret, mem) ||
+                 read_tag(state, image_reference_for_push(cluster, name, mem), ret, mem);
 
     if (!found)
         *ret = (struct image_facts){0};
@@ -50,20 +50,20 @@ void pushed_tags_pin(const struct state *state, struct service_spec *spec, struc
     image_reference_set_platforms(container, image.platforms, image.platforms_n, mem);
 }
 
-struct bytes pushed_tags_pinned(const struct image_facts *image, struct arena *mem)
+struct bytes pushed_tags_pinned_ref(const struct image_facts *image, struct arena *mem)
 {
     return image_reference_of(
         &(struct container_spec){.image = image->pushed, .digest = image->digest}, mem);
 }
 
 /* Returns an empty reference if the row is malformed. */
-static struct bytes pinned_of(const struct row *row, struct arena *mem)
+static struct bytes read_pinned_ref(const struct row *row, struct arena *mem)
 {
     struct stack_row tag;
     struct wire_error err;
 
     return stack_row_decode(&tag, row->value, mem, &err) == 0 && tag.images_n
-               ? pushed_tags_pinned(tag.images, mem)
+               ? pushed_tags_pinned_ref(tag.images, mem)
                : (struct bytes){0};
 }
 
@@ -73,8 +73,8 @@ static struct bytes key_prefix(struct bytes reference, size_t len, struct arena 
         arena_printf(mem, "%c%.*s", STACK_PUSHED_TAG, (int)len, (const char *)reference.data));
 }
 
-struct bytes pushed_tags_previous(const struct state *state, struct bytes reference,
-                                  struct arena *mem)
+struct bytes pushed_tags_find_previous(const struct state *state, struct bytes reference,
+                                       struct arena *mem)
 {
     struct image_facts image;
     struct bytes ret = {0};
@@ -82,7 +82,7 @@ struct bytes pushed_tags_previous(const struct state *state, struct bytes refere
     size_t len = reference.len;
 
     if (read_tag(state, reference, &image, mem))
-        return pushed_tags_pinned(&image, mem);
+        return pushed_tags_pinned_ref(&image, mem);
     while (len && reference.data[len - 1] != ':')
         len--;
     struct bytes prefix = key_prefix(reference, len, mem);
@@ -92,7 +92,7 @@ struct bytes pushed_tags_previous(const struct state *state, struct bytes refere
         if (row->version.minor < newest)
             continue;
         newest = row->version.minor;
-        ret = pinned_of(row, mem);
+        ret = read_pinned_ref(row, mem);
     }
     return ret;
 }
@@ -171,15 +171,16 @@ static void list_versions(struct buf *found, const struct state *state, const st
     }
 }
 
-struct pushed_references pushed_tags_kept(const struct state *state, const struct ulid *services,
-                                          size_t count, struct arena *mem)
+struct pushed_references pushed_tags_list_kept(const struct state *state,
+                                               const struct ulid *services, size_t count,
+                                               struct arena *mem)
 {
     struct bytes prefix = bytes_of(kind, sizeof(kind));
     struct buf found = {0};
 
     TAGS_FOREACH(row, state, prefix)
     {
-        struct bytes reference = pinned_of(row, mem);
+        struct bytes reference = read_pinned_ref(row, mem);
 
         if (reference.len)
             buf_append(&found, &reference, sizeof(reference));

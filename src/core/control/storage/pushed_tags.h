@@ -22,11 +22,11 @@ bool pushed_tags_find(const struct state *state, struct image_owner owner, struc
 void pushed_tags_pin(const struct state *state, struct service_spec *spec, struct arena *mem);
 
 /* The reference with its digest. */
-struct bytes pushed_tags_pinned(const struct image_facts *image, struct arena *mem);
+struct bytes pushed_tags_pinned_ref(const struct image_facts *image, struct arena *mem);
 
 /* The pinned image of this tag, or else of the newest tag with the same name. Empty if there is none. */
-struct bytes pushed_tags_previous(const struct state *state, struct bytes reference,
-                                  struct arena *mem);
+struct bytes pushed_tags_find_previous(const struct state *state, struct bytes reference,
+                                       struct arena *mem);
 
 /* Whether the tag exists, or its owner has fewer than PUSHED_TAGS_MAX. */
 bool pushed_tags_can_put(const struct state *state, struct bytes reference);
@@ -44,7 +44,8 @@ struct pushed_references {
 
 /* The pushed images that a tag or any stored version of these services refers to. They have no other source, so
  * hosts keep them all. Allocates in `mem`. */
-struct pushed_references pushed_tags_kept(const struct state *state, const struct ulid *services,
-                                          size_t count, struct arena *mem);
+struct pushed_references pushed_tags_list_kept(const struct state *state,
+                                               const struct ulid *services, size_t count,
+                                               struct arena *mem);
 
 #endif

@@ -28,7 +28,7 @@ struct visit {
     uint32_t keep;
 };
 
-static struct task *task_of(struct tasks *tasks, const struct turn *t, const struct ulid *set)
+static struct task *get_task(struct tasks *tasks, const struct turn *t, const struct ulid *set)
 {
     return tasks_get(tasks, t, TASK_SAVE, set, set);
 }
@@ -84,18 +84,18 @@ struct instance_summary {
 static struct instance_summary summarize_instances(const struct visit *visit,
                                                    const struct service *s)
 {
-    struct instance_summary p = {0};
+    struct instance_summary summary = {0};
     struct local *i;
 
     TREE_FOREACH_FROM(i, local_tree, locals_first(visit->locals))
     {
         if (!ulid_equal(&i->service, &s->id))
             continue;
-        p.pending |= i->phase == PHASE_IDLE && i->state == INSTANCE_STATE_PENDING;
-        p.stopping |= i->phase == PHASE_ENDING;
-        p.started |= i->phase > PHASE_CLAIMING && ulid_equal(&i->spec_id, &s->row.spec);
+        summary.pending |= i->phase == PHASE_IDLE && i->state == INSTANCE_STATE_PENDING;
+        summary.stopping |= i->phase == PHASE_ENDING;
+        summary.started |= i->phase > PHASE_CLAIMING && ulid_equal(&i->spec_id, &s->row.spec);
     }
-    return p;
+    return summary;
 }
 
 /* An automatic rollback does not count as an update: its snapshot could evict the snapshot from before the failed
@@ -107,7 +107,7 @@ static bool is_update(struct visit *visit, const struct service *s)
     struct ulid last = own ? own->version : none;
 
     if (own ? version_applied_us(state, &s->id, &s->row.spec) <= own->newest_us
-            : !version_before(state, &s->id, &s->row.spec, &last))
+            : !version_find_previous(state, &s->id, &s->row.spec, &last))
         return false;
     const struct service_spec *previous = version_spec(state, &s->id, &last, &visit->ledger.mem);
 
@@ -140,7 +140,7 @@ static const char *recent_failure(struct visit *visit, const struct service *s)
         const struct task *pause =
             tasks_get(visit->w->tasks, visit->w->turn, TASK_WAIT, &s->id, &last->id);
 
-        return volume_work_is_due(visit->w, pause->at_us + SNAPSHOT_RESTORE_RETRY)
+        return volume_work_is_due(visit->w, pause->updated_us + SNAPSHOT_RESTORE_RETRY)
                    ? NULL
                    : arena_str(&visit->ledger.mem, last->error);
     }
@@ -154,23 +154,23 @@ static void begin_rollback(struct visit *visit, const struct service *s, const s
     const char *why = recent_failure(visit, s);
 
     if (!why)
-        why = snapshot_obstacle(c, visit->w->turn->state, v ? v : visit->ledger.first, source,
-                                &visit->ledger.mem);
+        why = snapshot_find_obstacle(c, visit->w->turn->state, v ? v : visit->ledger.first, source,
+                                     &visit->ledger.mem);
     snapshot_ledger_block(&visit->ledger, &s->id, why ? why : "");
-    if (!why && !snapshot_creating(&visit->ledger.row))
+    if (!why && !snapshot_find_creating(&visit->ledger.row))
         (void)add_service_snapshot(visit, s, source);
 }
 
 static void try_admit(struct visit *visit, const struct service *s)
 {
     struct ulid source = pending_restore(visit, s);
-    struct instance_summary p = summarize_instances(visit, s);
+    struct instance_summary summary = summarize_instances(visit, s);
 
     if (!ulid_is_zero(&source))
         begin_rollback(visit, s, &source);
-    else if (p.started || !visit->keep || !is_update(visit, s))
+    else if (summary.started || !visit->keep || !is_update(visit, s))
         snapshot_ledger_admit(&visit->ledger, &s->id, &s->row.spec);
-    else if (p.pending && !p.stopping && !snapshot_creating(&visit->ledger.row) &&
+    else if (summary.pending && !summary.stopping && !snapshot_find_creating(&visit->ledger.row) &&
              !add_service_snapshot(visit, s, NULL))
         snapshot_ledger_admit(&visit->ledger, &s->id, &s->row.spec);
 }
@@ -207,7 +207,7 @@ static bool needs_label(const struct visit *visit)
 
 static void admit_without_snapshot(struct visit *visit, const struct service *s)
 {
-    struct volume_snapshot *creating = snapshot_ledger_creating(&visit->ledger);
+    struct volume_snapshot *creating = snapshot_ledger_find_creating(&visit->ledger);
 
     visit->ledger.row.generation = visit->ledger.first->pool.generation;
     visit->task->state = TASK_NEW; /* the result is ignored, and the next task kills this one */
@@ -222,7 +222,7 @@ static void admit_without_snapshot(struct visit *visit, const struct service *s)
 
 static void enforce_timeouts(struct visit *visit)
 {
-    if (is_restore(snapshot_creating(&visit->ledger.row)) ||
+    if (is_restore(snapshot_find_creating(&visit->ledger.row)) ||
         (!is_label_loaded(&visit->ledger) && needs_label(visit)))
         return;
     for (uint32_t k = 0; k < visit->group.services_n; k++) {
@@ -230,14 +230,14 @@ static void enforce_timeouts(struct visit *visit)
 
         if (is_admitted(visit, s) || has_pending_restore(visit, s))
             continue;
-        struct instance_summary p = summarize_instances(visit, s);
+        struct instance_summary summary = summarize_instances(visit, s);
 
-        if (!p.pending || p.stopping)
+        if (!summary.pending || summary.stopping)
             continue;
         const struct task *wait =
             tasks_get(visit->w->tasks, visit->w->turn, TASK_SAVE_WAIT, &s->id, &s->row.spec);
 
-        if (volume_work_is_due(visit->w, wait->at_us + SNAPSHOT_TIMEOUT))
+        if (volume_work_is_due(visit->w, wait->updated_us + SNAPSHOT_TIMEOUT))
             admit_without_snapshot(visit, s);
     }
 }
@@ -248,7 +248,7 @@ static bool has_lock(const struct visit *visit)
 {
     const struct data_lock *lock = &visit->w->context->data_lock;
 
-    return lock->mode == DATA_LOCK_REPLACE && ulid_equal(&lock->set, &visit->ledger.set);
+    return lock->mode == DATA_LOCK_REPLACE && ulid_equal(&lock->copy_set, &visit->ledger.set);
 }
 
 /* Returns true once the lock is held and no instance uses the data. */
@@ -260,8 +260,8 @@ static bool acquire_lock(struct visit *visit)
     if (c->data_lock.mode == DATA_LOCK_NONE) {
         c->data_lock = (struct data_lock){
             .mode = DATA_LOCK_REPLACE,
-            .labelled = !ulid_is_zero(&snapshot_creating(&visit->ledger.row)->service),
-            .set = visit->ledger.set};
+            .labelled = !ulid_is_zero(&snapshot_find_creating(&visit->ledger.row)->service),
+            .copy_set = visit->ledger.set};
         c->dirty = true;
     }
     SET_FOREACH(v, visit->w, visit->ledger.first)
@@ -296,7 +296,7 @@ void snapshot_home_run(struct volume_work *w, struct task *task, const struct ul
                        const struct snapshot_order *order)
 {
     struct effect_data_backup e = {
-        .number = ++w->context->transfers,
+        .number = ++w->context->last_transfer_id,
         .workspace = bytes_str(arena_printf(&w->draft.mem, "%s.saved", ulid_text(subject).s)),
         .pool = true};
     struct buf encoded = {0};
@@ -310,7 +310,7 @@ void snapshot_home_run(struct volume_work *w, struct task *task, const struct ul
 
 /* A manual restore also admits the services that were waiting for a different restore: the operator has chosen the
  * data. */
-static void admit_after(struct visit *visit, const struct volume_snapshot *s)
+static void admit_after_snapshot(struct visit *visit, const struct volume_snapshot *s)
 {
     if (!ulid_is_zero(&s->service)) {
         snapshot_ledger_admit(&visit->ledger, &s->service, &s->next_version);
@@ -326,7 +326,7 @@ static void admit_after(struct visit *visit, const struct volume_snapshot *s)
 /* The row was already written in this step, so changes made to it here affect only the label. */
 static void start_task(struct visit *visit)
 {
-    const struct volume_snapshot *creating = snapshot_creating(&visit->ledger.row);
+    const struct volume_snapshot *creating = snapshot_find_creating(&visit->ledger.row);
     struct ulid *gone =
         arena_array(&visit->ledger.mem, SNAPSHOT_ORDER_REMOVE_MAX_ITEMS, sizeof(*gone));
     struct snapshot_order order = {.set = visit->ledger.set, .remove = gone};
@@ -339,7 +339,7 @@ static void start_task(struct visit *visit)
     if (creating) {
         order.create = creating->id;
         order.source = creating->source;
-        admit_after(visit, creating);
+        admit_after_snapshot(visit, creating);
     }
     if (visit->ledger.first)
         order.generation = visit->ledger.first->pool.generation;
@@ -389,7 +389,7 @@ static void finish_snapshot(struct visit *visit, struct volume_snapshot *s, cons
     else
         snapshot_ledger_succeed(&visit->ledger, s);
     if (!why || !is_restore(s))
-        admit_after(visit, s);
+        admit_after_snapshot(visit, s);
     if (s->reason == SNAPSHOT_REASON_UPDATE && visit->keep)
         snapshot_ledger_prune(&visit->ledger, visit->keep);
 }
@@ -410,7 +410,7 @@ static void apply_result(struct visit *visit)
     visit->ledger.row.unsynced = false;
     compare_with_pool(visit, &result);
 
-    struct volume_snapshot *creating = snapshot_ledger_creating(&visit->ledger);
+    struct volume_snapshot *creating = snapshot_ledger_find_creating(&visit->ledger);
 
     if (creating)
         finish_snapshot(visit, creating,
@@ -426,7 +426,7 @@ static void apply_result(struct visit *visit)
 /* A restore that ended without a result may have replaced the data, so it is repeated. */
 static void apply_failure(struct visit *visit)
 {
-    struct volume_snapshot *creating = snapshot_ledger_creating(&visit->ledger);
+    struct volume_snapshot *creating = snapshot_ledger_find_creating(&visit->ledger);
 
     if (creating && !is_restore(creating))
         finish_snapshot(visit, creating, buf_cstr(&visit->task->why));
@@ -438,7 +438,7 @@ static void apply_failure(struct visit *visit)
  * the previous data. */
 static void leave_generation(struct visit *visit)
 {
-    struct volume_snapshot *creating = snapshot_ledger_creating(&visit->ledger);
+    struct volume_snapshot *creating = snapshot_ledger_find_creating(&visit->ledger);
 
     if (is_restore(creating)) {
         creating->state = SNAPSHOT_STATE_READY;
@@ -490,7 +490,7 @@ static void plan_changes(struct visit *visit)
 
 static void start_task_if_needed(struct visit *visit, bool is_open)
 {
-    const struct volume_snapshot *creating = snapshot_creating(&visit->ledger.row);
+    const struct volume_snapshot *creating = snapshot_find_creating(&visit->ledger.row);
     bool wanted = creating || visit->ledger.row.unsynced ||
                   (visit->ledger.first && !is_label_loaded(&visit->ledger));
 
@@ -508,15 +508,17 @@ static void retire_row(struct visit *visit)
 {
     snapshot_ledger_delete(&visit->ledger);
     if (visit->ledger.existed && !visit->ledger.first) {
-        struct copy_row row = copy_work_row(visit->w, &visit->w->context->self, &visit->ledger.set);
+        struct copy_row row =
+            copy_work_read(visit->w, &visit->w->context->self, &visit->ledger.set);
 
         copy_work_write(visit->w, &visit->ledger.set, &row);
     }
 }
 
-static void settle_set(struct visit *visit)
+static void reconcile_set(struct visit *visit)
 {
-    bool is_open = !visit->ledger.first || fencing_is_open(visit->w->context, visit->ledger.first);
+    bool is_open =
+        !visit->ledger.first || fencing_is_pool_open(visit->w->context, visit->ledger.first);
 
     if (!ulid_is_zero(&visit->ledger.row.generation) && !is_label_loaded(&visit->ledger))
         leave_generation(visit);
@@ -530,7 +532,7 @@ static void settle_set(struct visit *visit)
         !(visit->ledger.first && ulid_equal(&visit->ledger.first->home, &visit->w->context->self) &&
           copy_home_may_be_replaced(visit->w, visit->ledger.first)))
         plan_changes(visit);
-    if (has_lock(visit) && !is_restore(snapshot_creating(&visit->ledger.row)))
+    if (has_lock(visit) && !is_restore(snapshot_find_creating(&visit->ledger.row)))
         release_lock(visit);
     if (!visit->ledger.row.snapshots_n && !visit->keep &&
         (!visit->ledger.first || !visit->ledger.existed))
@@ -541,7 +543,7 @@ static void settle_set(struct visit *visit)
 
 static void visit_set(struct volume_work *w, struct locals *locals, const struct ulid *set)
 {
-    struct visit visit = {.w = w, .locals = locals, .task = task_of(w->tasks, w->turn, set)};
+    struct visit visit = {.w = w, .locals = locals, .task = get_task(w->tasks, w->turn, set)};
 
     snapshot_ledger_init(&visit.ledger, w->context, w->turn, set);
     if (visit.ledger.first) {
@@ -549,11 +551,11 @@ static void visit_set(struct volume_work *w, struct locals *locals, const struct
             volumes_group(&w->context->catalog, visit.ledger.first->name, &visit.ledger.mem);
         visit.keep = copy_policy_of(&w->context->catalog, &visit.group).snapshots;
     }
-    settle_set(&visit);
+    reconcile_set(&visit);
     snapshot_ledger_deinit(&visit.ledger);
 }
 
-void snapshot_home_settle(struct volume_work *w, struct locals *locals)
+void snapshot_home_reconcile(struct volume_work *w, struct locals *locals)
 {
     const struct ulid *self = &w->context->self;
     struct buf sets = {0};
@@ -564,7 +566,7 @@ void snapshot_home_settle(struct volume_work *w, struct locals *locals)
          row; row = state_next(w->turn->state, row, ulid_bytes(self))) {
         memcpy(set.b, row->key.data + sizeof(self->b), sizeof(set.b));
         v = copy_set_first(w->draft.base, &set);
-        if (w->draft.base->number && (!v || !ulid_equal(&v->home, self)))
+        if (w->draft.base->sequence && (!v || !ulid_equal(&v->home, self)))
             buf_append(&sets, set.b, sizeof(set.b));
     }
     VOLUMES_FOREACH (v, w) {
@@ -591,8 +593,8 @@ static void record_request(struct snapshot_ledger *l, const struct snapshot_requ
         return;
     }
     const struct volume_snapshot *source = snapshot_find(&l->row, &request->snapshot);
-    const char *why = snapshot_obstacle(&l->context->catalog, l->turn->state, l->first,
-                                        /* source= */ NULL, &l->mem);
+    const char *why = snapshot_find_obstacle(&l->context->catalog, l->turn->state, l->first,
+                                             /* source= */ NULL, &l->mem);
     struct volume_snapshot *s = snapshot_ledger_add(
         l, (struct volume_snapshot){.id = request->id,
                                     .reason = restores ? SNAPSHOT_REASON_RESTORE
@@ -612,12 +614,12 @@ void snapshot_home_submit(struct tasks *tasks, struct context *c, struct turn *t
     struct snapshot_ledger l;
 
     if (t->wall_us / KITH_MS > request->until_ms ||
-        is_in_progress(task_of(tasks, t, &request->set)))
+        is_in_progress(get_task(tasks, t, &request->set)))
         return;
     snapshot_ledger_init(&l, c, t, &request->set);
 
     struct volume_snapshot *named = snapshot_ledger_find(&l, &request->snapshot);
-    bool busy = snapshot_creating(&l.row) != NULL;
+    bool busy = snapshot_find_creating(&l.row) != NULL;
 
     if (!busy && request->action != SNAPSHOT_ACTION_REMOVE) {
         record_request(&l, request);

@@ -18,8 +18,8 @@
 #define SNAPSHOT_TIMEOUT       (20 * KITH_SEC) /* how long a new version waits for its snapshot */
 #define SNAPSHOT_RESTORE_RETRY (1 * KITH_MIN)  /* each attempt stops all users of the data */
 
-/* Call after copy_home_settle(). */
-void snapshot_home_settle(struct volume_work *w, struct locals *locals);
+/* Call after copy_home_reconcile(). */
+void snapshot_home_reconcile(struct volume_work *w, struct locals *locals);
 
 /* Records a request in the row. The request is ignored while the set is busy, so the sender must retry. */
 void snapshot_home_submit(struct tasks *tasks, struct context *c, struct turn *t,

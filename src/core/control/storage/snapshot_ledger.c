@@ -84,9 +84,9 @@ struct volume_snapshot *snapshot_ledger_find(struct snapshot_ledger *l, const st
     return as_mutable(l, snapshot_find(&l->row, id));
 }
 
-struct volume_snapshot *snapshot_ledger_creating(struct snapshot_ledger *l)
+struct volume_snapshot *snapshot_ledger_find_creating(struct snapshot_ledger *l)
 {
-    return as_mutable(l, snapshot_creating(&l->row));
+    return as_mutable(l, snapshot_find_creating(&l->row));
 }
 
 static struct bytes first_volume_name(const struct snapshot_ledger *l,
@@ -119,7 +119,7 @@ void snapshot_ledger_fail(struct snapshot_ledger *l, struct volume_snapshot *s, 
     uint32_t failed = 0;
 
     s->state = SNAPSHOT_STATE_FAILED;
-    s->error = wire_text_make(&l->mem, bytes_str(why), VOLUME_SNAPSHOT_ERROR_MAX);
+    s->error = wire_text_sanitize(&l->mem, bytes_str(why), VOLUME_SNAPSHOT_ERROR_MAX);
     l->row.unsynced = true;
     journal_add(l->turn->journal, l->turn->wall_us / KITH_MS, "snapshot-failed",
                 first_volume_name(l, s), "%s has failed: %s", what, why);
@@ -183,5 +183,5 @@ void snapshot_ledger_admit(struct snapshot_ledger *l, const struct ulid *service
 void snapshot_ledger_block(struct snapshot_ledger *l, const struct ulid *service, const char *why)
 {
     get_or_add_version(l, service)->obstacle =
-        wire_text_make(&l->mem, bytes_str(why), DATA_VERSION_OBSTACLE_MAX);
+        wire_text_sanitize(&l->mem, bytes_str(why), DATA_VERSION_OBSTACLE_MAX);
 }

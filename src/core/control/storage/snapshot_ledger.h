@@ -30,7 +30,7 @@ void snapshot_ledger_delete(struct snapshot_ledger *l);
 struct volume_snapshot *snapshot_ledger_add(struct snapshot_ledger *l, struct volume_snapshot s);
 /* Both return NULL if there is no such snapshot. */
 struct volume_snapshot *snapshot_ledger_find(struct snapshot_ledger *l, const struct ulid *id);
-struct volume_snapshot *snapshot_ledger_creating(struct snapshot_ledger *l);
+struct volume_snapshot *snapshot_ledger_find_creating(struct snapshot_ledger *l);
 /* These two also add a journal entry. */
 void snapshot_ledger_succeed(struct snapshot_ledger *l, struct volume_snapshot *s);
 void snapshot_ledger_fail(struct snapshot_ledger *l, struct volume_snapshot *s, const char *why);

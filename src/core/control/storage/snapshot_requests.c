@@ -12,32 +12,32 @@ struct snapshot_wait {
     struct snapshot_request request;
     struct ulid node, volume;
     struct waiter client;
-    kith_time since_us, send_us;
+    kith_time received_us, next_send_us;
 };
 
 /* ---- listing ---- */
 
 static struct volume_snapshot_info describe_snapshot(const struct catalog *c,
                                                      const struct volume *v,
-                                                     const struct snapshot_location *place,
+                                                     const struct snapshot_location *loc,
                                                      struct arena *mem)
 {
-    const struct volume_snapshot *s = place->snapshot;
+    const struct volume_snapshot *s = loc->snapshot;
     const struct service *service = catalog_get(c, &s->service);
     const char *why =
-        v && s->state == SNAPSHOT_STATE_READY ? snapshot_unavailable(c, v, place, mem) : NULL;
+        v && s->state == SNAPSHOT_STATE_READY ? snapshot_why_unavailable(c, v, loc, mem) : NULL;
     struct bytes *names = arena_array(mem, s->volumes_n + 1, sizeof(*names));
     struct volume_snapshot_info info = {
         .id = s->id,
         .time_ms = s->time_ms,
         .reason = s->reason,
         .state = bytes_str(why ? "unavailable" : snapshot_state_name(s->state)),
-        .host = node_name(c, &place->node),
+        .host = node_name(c, &loc->node),
         .volumes = names,
         .service = service && service->known ? service->row.name : bytes_str(""),
         .version = s->version,
-        .note =
-            why ? wire_text_make(mem, bytes_str(why), VOLUME_SNAPSHOT_INFO_NOTE_MAX) : s->error};
+        .note = why ? wire_text_sanitize(mem, bytes_str(why), VOLUME_SNAPSHOT_INFO_NOTE_MAX)
+                    : s->error};
 
     for (uint32_t k = 0; k < s->volumes_n; k++) {
         const struct volume *member = volumes_get(&c->volumes, &s->volumes[k]);
@@ -97,7 +97,7 @@ static const struct snapshot_location *locate_snapshot(const struct turn *t, con
 
 static void add_wait(struct snapshot_requests *all, const struct turn *t, const struct incoming *in,
                      const struct change_volume_snapshot *change, const struct volume *v,
-                     const struct snapshot_location *place)
+                     const struct snapshot_location *loc)
 {
     struct snapshot_wait *wait = mem_alloc(sizeof(*wait));
 
@@ -105,13 +105,13 @@ static void add_wait(struct snapshot_requests *all, const struct turn *t, const 
         .next = all->first,
         .request = {.id = change->id,
                     .action = change->action,
-                    .set = place ? place->set : v->pool.set,
+                    .set = loc ? loc->set : v->pool.set,
                     .snapshot = change->snapshot,
-                    .until_ms = (t->wall_us + SNAPSHOT_REQUEST_BEGIN) / KITH_MS},
-        .node = place ? place->node : v->home,
+                    .until_ms = (t->wall_us + SNAPSHOT_BEGIN_TIMEOUT) / KITH_MS},
+        .node = loc ? loc->node : v->home,
         .volume = v->id,
         .client = waiter_of(in),
-        .since_us = t->now_us};
+        .received_us = t->now_us};
     all->first = wait;
     all->count++;
 }
@@ -130,13 +130,13 @@ static void handle_change(struct snapshot_requests *all, const struct context *c
     bool removes = request->action == SNAPSHOT_ACTION_REMOVE;
     const struct snapshot_location *named =
         creates ? NULL : locate_snapshot(t, v, &request->snapshot, mem);
-    const struct snapshot_location *place =
+    const struct snapshot_location *loc =
         removes ? named : locate_snapshot(t, v, &request->id, mem);
-    const char *why = place ? NULL
-                            : snapshot_obstacle(&c->catalog, t->state, v,
-                                                creates ? NULL : &request->snapshot, mem);
+    const char *why = loc ? NULL
+                          : snapshot_find_obstacle(&c->catalog, t->state, v,
+                                                   creates ? NULL : &request->snapshot, mem);
 
-    if (!creates && !named && !place)
+    if (!creates && !named && !loc)
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   BYTES_FMT " has no snapshot %s: `kith volume snapshots` lists them",
                   BYTES_ARG(v->name), ulid_text(&request->snapshot).s);
@@ -145,7 +145,7 @@ static void handle_change(struct snapshot_requests *all, const struct context *c
     else if (all->count >= SNAPSHOT_REQUESTS_MAX)
         turn_fail(t, in, FAIL_CODE_BUSY, "too many requests about snapshots are under way");
     else
-        add_wait(all, t, in, request, v, place);
+        add_wait(all, t, in, request, v, loc);
 }
 
 void snapshot_requests_receive(struct snapshot_requests *all, struct tasks *tasks,
@@ -164,12 +164,12 @@ void snapshot_requests_receive(struct snapshot_requests *all, struct tasks *task
         if (get_volume_snapshots_decode(&query, in->payload, &mem, &err) == 0)
             list_snapshots(c, t, in, &query, &mem);
         else
-            reply_bad(t, in, &err);
+            reply_malformed(t, in, &err);
     } else if (change_volume_snapshot_decode(&wanted, in->payload, &mem, &err) == 0) {
         handle_change(all, c, t, in, &wanted, &mem);
         c->dirty = true;
     } else {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     }
     arena_deinit(&mem);
 }
@@ -181,10 +181,10 @@ static void send_request(struct volume_work *w, struct snapshot_wait *wait)
     struct context *c = w->context;
     struct buf encoded = {0};
 
-    if (!volume_work_is_due(w, wait->send_us))
+    if (!volume_work_is_due(w, wait->next_send_us))
         return;
-    wait->send_us = w->turn->now_us + SNAPSHOT_REQUEST_RETRY;
-    (void)volume_work_is_due(w, wait->send_us);
+    wait->next_send_us = w->turn->now_us + SNAPSHOT_REQUEST_RETRY;
+    (void)volume_work_is_due(w, wait->next_send_us);
     if (ulid_equal(&wait->node, &c->self)) {
         snapshot_home_submit(w->tasks, c, w->turn, &wait->request);
         return;
@@ -200,9 +200,9 @@ static void send_result(struct volume_work *w, const struct snapshot_wait *wait,
                         const struct volume_snapshot *s)
 {
     const struct catalog *c = &w->context->catalog;
-    struct snapshot_location place = {wait->node, wait->request.set, s};
+    struct snapshot_location loc = {wait->node, wait->request.set, s};
     struct volume_snapshot_info info =
-        describe_snapshot(c, volumes_get(&c->volumes, &wait->volume), &place, &w->draft.mem);
+        describe_snapshot(c, volumes_get(&c->volumes, &wait->volume), &loc, &w->draft.mem);
     struct buf out = {0};
 
     volume_snapshot_list_encode(
@@ -212,16 +212,17 @@ static void send_result(struct volume_work *w, const struct snapshot_wait *wait,
 }
 
 /* Returns the reason to give up, or NULL to keep waiting. */
-static const char *why_give_up(struct volume_work *w, const struct snapshot_wait *wait, bool begun)
+static const char *check_give_up(struct volume_work *w, const struct snapshot_wait *wait,
+                                 bool begun)
 {
     const struct catalog *c = &w->context->catalog;
     const char *what;
 
     if (!node_is_alive(c, &wait->node))
         what = "is down";
-    else if (!begun && volume_work_is_due(w, wait->since_us + SNAPSHOT_REQUEST_BEGIN))
+    else if (!begun && volume_work_is_due(w, wait->received_us + SNAPSHOT_BEGIN_TIMEOUT))
         what = "has not begun in time";
-    else if (volume_work_is_due(w, wait->since_us + SNAPSHOT_REQUEST_END))
+    else if (volume_work_is_due(w, wait->received_us + SNAPSHOT_FINISH_TIMEOUT))
         what = "has not finished yet";
     else
         return NULL;
@@ -246,12 +247,12 @@ static bool advance_wait(struct volume_work *w, struct snapshot_wait *wait)
     const char *why;
 
     if (removes && !s) {
-        waiter_done(&wait->client, w->turn, bytes_str("the snapshot is removed"));
+        waiter_respond_done(&wait->client, w->turn, bytes_str("the snapshot is removed"));
     } else if (!removes && s && s->error.len) {
         waiter_fail(&wait->client, w->turn, FAIL_CODE_REJECTED, s->error);
     } else if (!removes && s && s->state != SNAPSHOT_STATE_CREATING) {
         send_result(w, wait, s);
-    } else if ((why = why_give_up(w, wait, begun)) != NULL) {
+    } else if ((why = check_give_up(w, wait, begun)) != NULL) {
         waiter_fail(&wait->client, w->turn, FAIL_CODE_NOT_READY, bytes_str(why));
     } else {
         if (!begun)
@@ -276,7 +277,7 @@ void snapshot_requests_deinit(struct snapshot_requests *all)
         remove_wait(all, &all->first);
 }
 
-void snapshot_requests_settle(struct snapshot_requests *all, struct volume_work *w)
+void snapshot_requests_reconcile(struct snapshot_requests *all, struct volume_work *w)
 {
     for (struct snapshot_wait **at = &all->first; *at;) {
         if (advance_wait(w, *at))

@@ -6,10 +6,10 @@
  */
 #include "core/control/storage/volume_work.h"
 
-#define SNAPSHOT_REQUESTS_MAX  64u
-#define SNAPSHOT_REQUEST_RETRY (250 * KITH_MS)
-#define SNAPSHOT_REQUEST_BEGIN (30 * KITH_SEC) /* timeout for the change to appear in the row */
-#define SNAPSHOT_REQUEST_END   (10 * KITH_MIN) /* timeout for the change to finish */
+#define SNAPSHOT_REQUESTS_MAX   64u
+#define SNAPSHOT_REQUEST_RETRY  (250 * KITH_MS)
+#define SNAPSHOT_BEGIN_TIMEOUT  (30 * KITH_SEC) /* timeout for the change to appear in the row */
+#define SNAPSHOT_FINISH_TIMEOUT (10 * KITH_MIN) /* timeout for the change to finish */
 
 struct snapshot_wait;
 
@@ -21,6 +21,6 @@ struct snapshot_requests { /* valid and empty when zeroed */
 void snapshot_requests_deinit(struct snapshot_requests *all);
 void snapshot_requests_receive(struct snapshot_requests *all, struct tasks *tasks,
                                struct context *c, struct turn *t, const struct incoming *in);
-void snapshot_requests_settle(struct snapshot_requests *all, struct volume_work *w);
+void snapshot_requests_reconcile(struct snapshot_requests *all, struct volume_work *w);
 
 #endif

@@ -42,7 +42,7 @@ void storage_load(struct context *c, struct turn *t)
 
     if (!volumes_load(&next, t->state))
         return;
-    for (uint32_t k = 0; c->has_settled && k < next.count; k++)
+    for (uint32_t k = 0; c->has_reconciled && k < next.count; k++)
         report_volume_change(c, t, &next.items[k], volumes_get(all, &next.items[k].id));
     volumes_deinit(all);
     *all = next;
@@ -64,9 +64,9 @@ void storage_on_row(struct storage *s, struct context *c, struct turn *t, const 
     if (row->table == TABLE_ID_COPY || row->table == TABLE_ID_SNAPSHOT)
         c->dirty = true;
     if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
-        s->blobs.counted = false;
+        s->blobs.copies_checked = false;
     if (row->table == TABLE_ID_STORED && row->key.len > 2 * sizeof(struct ulid)) {
-        s->blobs.counted = false;
+        s->blobs.copies_checked = false;
         c->dirty = true;
     }
 }
@@ -82,8 +82,8 @@ void storage_on_result(struct storage *s, struct context *c, struct turn *t,
         (void)blobs_on_result(&s->blobs, c, t, e);
 }
 
-void storage_settle(struct storage *s, struct key_store *store, struct place *place,
-                    struct locals *locals, struct context *c, struct turn *t)
+void storage_reconcile(struct storage *s, struct key_store *store, struct place *place,
+                       struct locals *locals, struct context *c, struct turn *t)
 {
     struct volume_work w = {.context = c,
                             .turn = t,
@@ -94,21 +94,23 @@ void storage_settle(struct storage *s, struct key_store *store, struct place *pl
                             .store = store,
                             .lease = &s->lease,
                             .draft.base = &c->catalog.volumes,
-                            .at_us = KITH_NEVER};
+                            .deadline_us = KITH_NEVER};
 
-    volume_requests_settle(&s->requests, &w);
-    volume_move_settle(&w);
-    copy_standby_settle(&w);
-    copy_convert_settle(&w);
-    s->sends_final = copy_home_settle(&w);
-    snapshot_home_settle(&w, locals);
-    snapshot_requests_settle(&s->snapshots, &w);
-    directory_volumes_settle(&w);
-    volume_home_settle(&w);
-    copy_pause_settle(&w, locals);
+    volume_requests_reconcile(&s->requests, &w);
+    volume_move_reconcile(&w);
+    copy_standby_reconcile(&w);
+    copy_convert_reconcile(&w);
+    s->delays_shutdown = copy_home_reconcile(&w);
+    snapshot_home_reconcile(&w, locals);
+    snapshot_requests_reconcile(&s->snapshots, &w);
+    directory_volumes_reconcile(&w);
+    volume_home_reconcile(&w);
+    copy_pause_reconcile(&w, locals);
     tasks_sweep(&s->tasks);
-    backup_runs_settle(&s->backups, locals, c, t);
-    s->at_us = kith_time_min(w.at_us, volume_draft_propose(&w.draft, &s->proposals, store, c, t));
-    s->at_us = kith_time_min(s->at_us, blobs_settle(&s->blobs, c, t));
-    s->at_us = kith_time_min(s->at_us, image_copies_settle(&s->images, locals, c, t));
+    backup_runs_reconcile(&s->backups, locals, c, t);
+    s->deadline_us =
+        kith_time_min(w.deadline_us, volume_draft_propose(&w.draft, &s->proposals, store, c, t));
+    s->deadline_us = kith_time_min(s->deadline_us, blobs_reconcile(&s->blobs, c, t));
+    s->deadline_us =
+        kith_time_min(s->deadline_us, image_copies_reconcile(&s->images, locals, c, t));
 }

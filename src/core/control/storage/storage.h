@@ -22,8 +22,8 @@ struct storage { /* valid when zeroed */
     struct volume_requests requests;
     struct volume_proposals proposals;
     struct write_lease lease;
-    bool sends_final; /* a shutdown must wait for the final snapshots */
-    kith_time at_us;
+    bool delays_shutdown; /* a shutdown must wait for the final snapshots */
+    kith_time deadline_us;
 };
 
 void storage_deinit(struct storage *s);
@@ -37,7 +37,7 @@ void storage_on_result(struct storage *s, struct context *c, struct turn *t,
                        const struct event_data_moved *e);
 
 /* Reconciles all storage, and sets s->deadline_us. */
-void storage_settle(struct storage *s, struct key_store *store, struct place *place,
-                    struct locals *locals, struct context *c, struct turn *t);
+void storage_reconcile(struct storage *s, struct key_store *store, struct place *place,
+                       struct locals *locals, struct context *c, struct turn *t);
 
 #endif

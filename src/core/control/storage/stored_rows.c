@@ -37,14 +37,14 @@ uint64_t stored_rows_transfer(struct context *c, struct turn *t, const char *ser
 {
     const struct member *from = members_get(c->catalog.members, &pass.from);
 
-    pass.number = ++c->transfers;
+    pass.number = ++c->last_transfer_id;
     pass.service = bytes_str(service);
     pass.user = bytes_str("root");
     pass.uri = from ? member_uri(from, ADDR_ROLE_BULK) : (struct bytes){0};
     pass.cluster = t->post->cluster;
     pass.numeric_ids = true;
     effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
-                                         .wait = state_unstored(t->state),
+                                         .wait = state_unstored_token(t->state),
                                          .move_data = pass});
     return pass.number;
 }

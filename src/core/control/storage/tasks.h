@@ -21,14 +21,14 @@ enum task_kind {
     TASK_MEASURE,
     TASK_WAIT,
     /* For copy sets: */
-    TASK_PAUSE,
+    TASK_CONVERT_DELAY,
     TASK_PREPARE,
     TASK_SWITCH,
     TASK_OPEN,
     TASK_OPEN_RENAMED, /* like TASK_OPEN, after a data directory in the set was renamed */
     TASK_SNAPSHOT,
     /* The last snapshot before a move. */
-    TASK_SNAPSHOT_LAST,
+    TASK_SNAPSHOT_MOVE,
     /* The snapshot at shutdown. */
     TASK_SNAPSHOT_FINAL,
     TASK_RESTORING, /* this and TASK_IDLE are only markers, and run nothing */
@@ -48,17 +48,17 @@ struct task {
     enum task_kind kind;
     struct ulid subject; /* a volume, a copy set, or a service */
     /* Distinguishes tasks of one kind and subject: the id of a move, a generation or a version. */
-    struct ulid move;
+    struct ulid key;
     enum task_state state;
     bool wanted;
-    uint64_t number;   /* matches the effect with its result event */
-    uint32_t rounds;   /* number of finished runs */
+    uint64_t id;       /* matches the effect with its result event */
+    uint32_t runs;     /* number of finished runs */
     uint32_t failures; /* consecutive failures */
     uint64_t bytes;
-    struct buf result;  /* result of the last successful run */
-    kith_time began_us; /* start time; only for pool tasks */
-    struct buf why;     /* error of the last run */
-    kith_time at_us;    /* time of creation, or of the end of the last run */
+    struct buf result;    /* result of the last successful run */
+    kith_time began_us;   /* start time; only for pool tasks */
+    struct buf why;       /* error of the last run */
+    kith_time updated_us; /* time of creation, or of the end of the last run */
     /* Only for pool tasks (copy_pause.h): */
     struct buf order, workspace;
     enum task_pause pause;
@@ -73,11 +73,11 @@ struct tasks { /* valid and empty when zeroed */
 void tasks_deinit(struct tasks *all);
 /* Finds or creates a task, and marks it as wanted. The pointer is valid until tasks_sweep(). */
 struct task *tasks_get(struct tasks *all, const struct turn *t, enum task_kind kind,
-                       const struct ulid *subject, const struct ulid *move);
-void task_run(struct task *task, uint64_t number);
+                       const struct ulid *subject, const struct ulid *key);
+void task_set_running(struct task *task, uint64_t number);
 void task_end(struct task *task, const struct turn *t, uint64_t bytes, struct bytes why);
 /* The running task whose id is `number`, or NULL. */
-struct task *tasks_running(struct tasks *all, uint64_t number);
+struct task *tasks_find_running(struct tasks *all, uint64_t number);
 /* Records a task's result. Returns false if the event matches no task. */
 bool tasks_on_result(struct tasks *all, const struct turn *t, const struct event_data_moved *e);
 /* Frees the tasks that tasks_get() has not returned since the last sweep. */

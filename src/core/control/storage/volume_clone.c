@@ -30,12 +30,12 @@ const char *volume_clone_plan(struct volume_work *w, const struct change_volume 
                             BYTES_ARG(change->from));
     if (change->seed.len || change->host.len)
         return "a clone has no seed, and is created on the host of its source";
-    const char *why = snapshot_obstacle(&w->context->catalog, w->turn->state, source,
-                                        &change->snapshot, &w->draft.mem);
+    const char *why = snapshot_find_obstacle(&w->context->catalog, w->turn->state, source,
+                                             &change->snapshot, &w->draft.mem);
 
     next->home = source->home;
     next->origin = (struct volume_origin){source->pool.set, change->snapshot, source->id};
-    if (change->pooled && w->draft.base->pooled < COPIES_VOLUMES_MAX)
+    if (change->pooled && w->draft.base->pooled_n < COPIES_VOLUMES_MAX)
         choose_set(w, next);
     return why;
 }
@@ -58,7 +58,7 @@ static void start_clone(struct volume_work *w, struct task *task, const struct v
 {
     /* The row makes this host clean up if the set is never created. */
     if (!ulid_is_zero(&v->next_set)) {
-        struct copy_row row = copy_work_row(w, &w->context->self, &v->next_set);
+        struct copy_row row = copy_work_read(w, &w->context->self, &v->next_set);
 
         copy_work_write(w, &v->next_set, &row);
     }
@@ -75,12 +75,12 @@ void volume_clone_create(struct volume_work *w, const struct volume *v)
     const struct volume *sibling = copy_set_first(w->draft.base, &v->next_set);
 
     if (sibling && !ulid_equal(&sibling->pool.generation, &v->next_generation))
-        volume_work_note(w, v, "the volumes that it is tied to have moved meanwhile");
+        volume_work_set_note(w, v, "the volumes that it is tied to have moved meanwhile");
     else if (task->state == TASK_DONE && !w->draft.items)
         /* A non-empty draft may change the sibling's pool. */
         complete_clone(w, v, sibling);
-    else if (copy_work_may_try(w, task) && (!sibling || fencing_is_open(w->context, sibling)))
+    else if (copy_work_may_try(w, task) && (!sibling || fencing_is_pool_open(w->context, sibling)))
         start_clone(w, task, v);
     else if (task->state == TASK_FAILED)
-        volume_work_note(w, v, "%s", buf_cstr(&task->why));
+        volume_work_set_note(w, v, "%s", buf_cstr(&task->why));
 }

@@ -141,7 +141,7 @@ static void encode_draft(struct buf *out, struct volume_draft *d)
         if (d->items[k].state != VOLUME_STATE_REMOVING || d->items[k].leftovers_n)
             d->items[kept++] = d->items[k];
     }
-    decision_row_encode(out, &(struct decision_row){.number = d->base->number + 1,
+    decision_row_encode(out, &(struct decision_row){.number = d->base->sequence + 1,
                                                     .volumes = d->items,
                                                     .volumes_n = kept});
 }
@@ -153,7 +153,7 @@ static void send_to_proposer(struct volume_draft *d, struct key_store *store, st
     struct buf row = {0}, request = {0};
     struct ulid proposer;
 
-    if (!control_keys_proposer(c, &proposer))
+    if (!control_keys_find_proposer(c, &proposer))
         return;
     encode_draft(&row, d);
     propose_volumes_encode(&request, &(struct propose_volumes){.row = buf_bytes(&row)});
@@ -172,8 +172,8 @@ kith_time volume_draft_propose(struct volume_draft *d, struct volume_proposals *
 {
     bool changed = d->items != NULL;
 
-    if (changed && (last->number != d->base->number + 1 || t->now_us >= last->retry_us)) {
-        *last = (struct volume_proposals){d->base->number + 1, t->now_us + VOLUME_DRAFT_RETRY};
+    if (changed && (last->number != d->base->sequence + 1 || t->now_us >= last->retry_us)) {
+        *last = (struct volume_proposals){d->base->sequence + 1, t->now_us + VOLUME_DRAFT_RETRY};
         send_to_proposer(d, store, c, t);
     }
     arena_deinit(&d->mem);

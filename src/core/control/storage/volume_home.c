@@ -43,7 +43,8 @@ static bool find_home(struct volume_work *w, const struct volume_group *group, s
             return !volume_is_moving(v);
         }
     }
-    if (!volume_work_unplaceable(w, group, self) || !volume_work_choose(w, group, self, ret))
+    if (!volume_work_find_unplaceable(w, group, self) ||
+        !volume_work_choose_host(w, group, self, ret))
         *ret = *self;
     return true;
 }
@@ -70,7 +71,7 @@ static void claim_volumes(struct volume_work *w, const struct service_spec *spec
 
 static void prepare_storage(struct volume_work *w, const struct service_spec *spec)
 {
-    (void)blobs_want_all(w->blobs, w->context, w->turn, spec);
+    (void)blobs_ensure_all(w->blobs, w->context, w->turn, spec);
     claim_volumes(w, spec);
 }
 
@@ -86,7 +87,7 @@ static void prepare_instances(struct volume_work *w)
         bool waits = i->phase == PHASE_IDLE && i->state == INSTANCE_STATE_PENDING;
         const struct service *s = catalog_get(c, &i->service);
 
-        if (!s || !service_active(c, s) || (!waits && i->phase != PHASE_UP))
+        if (!s || !service_is_active(c, s) || (!waits && i->phase != PHASE_UP))
             continue;
         if (!ulid_equal(&i->spec_id, &s->row.spec))
             prepare_storage(w, service_spec(c, s));
@@ -109,24 +110,25 @@ static void create_volume(struct volume_work *w, const struct volume *v)
         next->note = (struct bytes){0};
         return;
     }
-    if (v->seed.len && !blobs_want(w->blobs, w->context, w->turn, v->seed, /* transient= */ true)) {
-        if (volume_work_is_due(w, task->at_us + VOLUME_CREATE_RETRY) &&
-            !blobs_copies(w->context, w->turn, v->seed).copies)
-            volume_work_note(
+    if (v->seed.len &&
+        !blobs_ensure(w->blobs, w->context, w->turn, v->seed, /* transient= */ true)) {
+        if (volume_work_is_due(w, task->updated_us + VOLUME_CREATE_RETRY) &&
+            !blobs_count_copies(w->context, w->turn, v->seed).copies)
+            volume_work_set_note(
                 w, v, "no live host has the files that it starts with: deploy or import again");
         return;
     }
     if (task->state == TASK_FAILED)
-        volume_work_note(w, v, "%s", buf_cstr(&task->why));
-    if (task->state == TASK_NEW ||
-        (task->state == TASK_FAILED && volume_work_is_due(w, task->at_us + VOLUME_CREATE_RETRY)))
+        volume_work_set_note(w, v, "%s", buf_cstr(&task->why));
+    if (task->state == TASK_NEW || (task->state == TASK_FAILED &&
+                                    volume_work_is_due(w, task->updated_us + VOLUME_CREATE_RETRY)))
         volume_work_transfer(w, task, v, DATA_PASS_CREATE);
 }
 
 static void fail_sync(struct volume_work *w, const struct volume *v, const char *why)
 {
     volume_draft_edit(&w->draft, v)->incoming = (struct bytes){0};
-    volume_work_note(w, v, "the sync has failed: %s", why);
+    volume_work_set_note(w, v, "the sync has failed: %s", why);
 }
 
 /* Copies the files of the blob v->incoming into the volume. A failed sync is not retried, because the services keep
@@ -148,23 +150,22 @@ static void sync_files(struct volume_work *w, const struct volume *v)
     }
     if (task->state == TASK_FAILED)
         fail_sync(w, v, buf_cstr(&task->why));
-    else if (blobs_want(w->blobs, w->context, w->turn, v->incoming, /* transient= */ true))
+    else if (blobs_ensure(w->blobs, w->context, w->turn, v->incoming, /* transient= */ true))
         volume_work_transfer(w, task, &synced, DATA_PASS_SYNC);
-    else if (volume_work_is_due(w, task->at_us + VOLUME_CREATE_RETRY) &&
-             !blobs_copies(w->context, w->turn, v->incoming).copies)
+    else if (volume_work_is_due(w, task->updated_us + VOLUME_CREATE_RETRY) &&
+             !blobs_count_copies(w->context, w->turn, v->incoming).copies)
         fail_sync(w, v, "no live host has the files");
 }
 
 static void measure_volume(struct volume_work *w, const struct volume *v)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_MEASURE, &v->id, &no_move);
-    kith_time pause_us = task->rounds && task->rounds < 8
-                             ? VOLUME_MEASURE_FIRST << (task->rounds - 1)
-                             : VOLUME_MEASURE_MAX;
+    kith_time pause_us = task->runs && task->runs < 8 ? VOLUME_MEASURE_FIRST << (task->runs - 1)
+                                                      : VOLUME_MEASURE_MAX;
 
     if (task->state == TASK_NEW ||
-        (task->state == TASK_DONE && volume_work_is_due(w, task->at_us + pause_us))) {
-        task_run(task, /* number= */ 0);
+        (task->state == TASK_DONE && volume_work_is_due(w, task->updated_us + pause_us))) {
+        task_set_running(task, /* number= */ 0);
         effects_add(
             w->turn->out,
             &(struct effect){
@@ -199,7 +200,7 @@ static bool purge_from_pool(struct volume_work *w, const struct volume *v)
     struct task *task = tasks_get(w->tasks, w->turn, TASK_PURGE, &v->id, &no_move);
 
     if (task->state == TASK_FAILED)
-        volume_work_note(w, v, "%s", buf_cstr(&task->why));
+        volume_work_set_note(w, v, "%s", buf_cstr(&task->why));
     if (copy_work_may_try(w, task))
         copy_work_run(w, task, &(struct pool_order){.task = POOL_TASK_REMOVE, .volume = v->id},
                       /* from= */ NULL);
@@ -237,7 +238,7 @@ static void adopt_into_stack(struct volume_work *w, const struct volume *v)
         volume_draft_edit(&w->draft, v)->stack = owner;
 }
 
-void volume_home_settle(struct volume_work *w)
+void volume_home_reconcile(struct volume_work *w)
 {
     const struct ulid *self = &w->context->self;
     const struct volume *v;
@@ -245,9 +246,9 @@ void volume_home_settle(struct volume_work *w)
     VOLUMES_FOREACH (v, w) {
         if (ulid_equal(&v->home, self) && v->state != VOLUME_STATE_REMOVING)
             adopt_into_stack(w, v);
-        if (volume_is_left_on(v, self))
+        if (volume_has_leftover_on(v, self))
             delete_copy(w, v);
-        else if (!fencing_is_open(w->context, v) ||
+        else if (!fencing_is_pool_open(w->context, v) ||
                  (v->state == VOLUME_STATE_CREATING && volume_is_directory(v->name)))
             continue;
         else if (ulid_equal(&v->home, self) && v->state == VOLUME_STATE_CREATING &&

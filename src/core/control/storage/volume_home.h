@@ -15,7 +15,7 @@
 #define VOLUME_MEASURE_FIRST (5 * KITH_SEC)
 #define VOLUME_MEASURE_MAX   (10 * KITH_MIN)
 
-void volume_home_settle(struct volume_work *w);
+void volume_home_reconcile(struct volume_work *w);
 void volume_home_on_size(struct tasks *tasks, struct context *c, struct turn *t,
                          const struct event_sized *e);
 

@@ -51,13 +51,14 @@ static void add_users(const struct catalog *c, struct volume_info *info,
     }
 }
 
-static uint32_t copies_wanted(const struct catalog *c, const struct volume *v,
-                              const struct service *const *users, uint32_t users_n)
+static uint32_t count_wanted_copies(const struct catalog *c, const struct volume *v,
+                                    const struct service *const *users, uint32_t users_n)
 {
     uint32_t max = 0;
 
-    for (uint32_t k = 0; c->copied && v->state != VOLUME_STATE_REMOVING && k < users_n; k++) {
-        const struct service_spec *spec = users[k]->copied ? service_spec(c, users[k]) : NULL;
+    for (uint32_t k = 0; c->with_copies_n && v->state != VOLUME_STATE_REMOVING && k < users_n;
+         k++) {
+        const struct service_spec *spec = users[k]->has_copies ? service_spec(c, users[k]) : NULL;
 
         if (spec && spec->copies->count > max && spec_mounts_volume(spec, v->name))
             max = spec->copies->count;
@@ -69,7 +70,7 @@ static const struct service **list_users(const struct catalog *c, uint32_t *ret_
                                          struct arena *mem)
 {
     const struct service *s,
-        **users = arena_array(mem, c->known + 1, sizeof(const struct service *));
+        **users = arena_array(mem, c->known_n + 1, sizeof(const struct service *));
 
     *ret_n = 0;
     SERVICES_FOREACH(s, c)
@@ -87,7 +88,7 @@ uint32_t volume_list_metrics(struct volume_metrics **ret, const struct context *
     const struct volumes *all = &c->catalog.volumes;
     uint32_t n = 0, users_n = 0;
     const struct service **users =
-        c->catalog.copied ? list_users(&c->catalog, &users_n, mem) : NULL;
+        c->catalog.with_copies_n ? list_users(&c->catalog, &users_n, mem) : NULL;
 
     *ret = arena_array(mem, all->count + 1, sizeof(**ret));
     for (uint32_t k = 0; k < all->count; k++) {
@@ -98,7 +99,7 @@ uint32_t volume_list_metrics(struct volume_metrics **ret, const struct context *
         struct volume_info info = describe_volume(c, t, v);
 
         copy_status_describe(&info, &c->catalog, t, v,
-                             copies_wanted(&c->catalog, v, users, users_n), mem);
+                             count_wanted_copies(&c->catalog, v, users, users_n), mem);
         (*ret)[n++] = (struct volume_metrics){
             .name = v->name,
             .stack = v->stack,
@@ -135,7 +136,7 @@ static void send_volume_list(const struct context *c, struct turn *t, const stru
                 infos[count].backup_ms = saved_ms;
         }
         copy_status_describe(&infos[count], &c->catalog, t, &all->items[k],
-                             copies_wanted(&c->catalog, &all->items[k], users, users_n), mem);
+                             count_wanted_copies(&c->catalog, &all->items[k], users, users_n), mem);
         add_users(&c->catalog, &infos[count++], users, users_n, mem);
     }
     qsort(infos, count, sizeof(*infos), compare_names);
@@ -151,7 +152,7 @@ void volume_list_answer(const struct context *c, struct turn *t, const struct in
     struct wire_error err;
 
     if (get_volumes_decode(&request, in->payload, &mem, &err) != 0)
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else
         send_volume_list(c, t, in, &request, &mem);
     arena_deinit(&mem);

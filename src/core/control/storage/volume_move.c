@@ -52,7 +52,7 @@ static void set_state(struct volume_work *w, const struct volume *first, enum vo
 static bool can_move(struct volume_work *w, const struct volume_group *group, const struct ulid *to,
                      struct buf *why)
 {
-    const struct service *unplaceable = volume_work_unplaceable(w, group, to);
+    const struct service *unplaceable = volume_work_find_unplaceable(w, group, to);
 
     for (uint32_t k = 0; k < group->names_n && !why->len; k++) {
         const struct volume *v = volumes_find(w->draft.base, group->names[k]);
@@ -86,9 +86,9 @@ bool volume_move_begin(struct volume_work *w, const struct volume *v, const stru
     struct ulid target = *to;
 
     if (ulid_is_zero(to) &&
-        !(copy_status_best(&w->context->catalog, w->turn, v, &target) &&
+        !(copy_status_find_best(&w->context->catalog, w->turn, v, &target) &&
           volume_work_is_candidate(w, &group, &v->home, &target)) &&
-        !volume_work_choose(w, &group, &v->home, &target)) {
+        !volume_work_choose_host(w, &group, &v->home, &target)) {
         buf_str(why,
                 "no other host can run everything that mounts it: `kith why-not SERVICE` says why");
         return false;
@@ -129,8 +129,8 @@ void volume_move_cancel(struct volume_work *w, const struct volume *first, const
 
     MOVE_FOREACH (v, w, first) {
         end_move(w, v, &v->target);
-        volume_work_note(w, v, CANCELLED BYTES_FMT " was cancelled: %s",
-                         BYTES_ARG(host_name(w, &v->target)), why);
+        volume_work_set_note(w, v, CANCELLED BYTES_FMT " was cancelled: %s",
+                             BYTES_ARG(host_name(w, &v->target)), why);
     }
 }
 
@@ -140,7 +140,7 @@ static bool is_pinned(struct volume_work *w, const struct volume *v, struct buf 
 
     for (uint32_t k = 0; k < group.services_n && !why->len; k++) {
         const struct mount_spec *path =
-            hold_host_path(service_spec(&w->context->catalog, group.services[k]));
+            hold_find_host_path(service_spec(&w->context->catalog, group.services[k]));
 
         if (path)
             buf_printf(why, BYTES_FMT " also writes to the host's " BYTES_FMT,
@@ -158,25 +158,26 @@ static void drain_volume(struct volume_work *w, const struct volume *v)
         bytes_starts(v->note, bytes_str(CANCELLED)) || bytes_starts(v->note, bytes_str(DRAINED));
 
     if (w->draft.items ||
-        (has_failed && !volume_work_is_due(w, wait->at_us + (wait->rounds ? VOLUME_DRAIN_POLL
-                                                                          : VOLUME_DRAIN_RETRY))))
+        (has_failed &&
+         !volume_work_is_due(w, wait->updated_us +
+                                    (wait->runs ? VOLUME_DRAIN_POLL : VOLUME_DRAIN_RETRY))))
         return;
     id = turn_ulid(w->turn);
     if (is_pinned(w, v, &why) || !volume_move_begin(w, v, &(struct ulid){0}, &id, &why)) {
         task_end(wait, w->turn, /* bytes= */ 0, buf_bytes(&why));
-        (void)volume_work_is_due(w, wait->at_us + VOLUME_DRAIN_POLL);
-        volume_work_note(w, v, DRAINED "%s", buf_cstr(&why));
+        (void)volume_work_is_due(w, wait->updated_us + VOLUME_DRAIN_POLL);
+        volume_work_set_note(w, v, DRAINED "%s", buf_cstr(&why));
     }
     buf_deinit(&why);
 }
 
 /* Whether all rows that this host had at the first call are on disk. */
-static bool is_flushed(struct volume_work *w, const struct volume *first)
+static bool ensure_flushed(struct volume_work *w, const struct volume *first)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_FLUSH, &first->id, &first->move);
 
     if (task->state == TASK_NEW)
-        task_run(task, preflight_start(w->context, w->turn, /* spec= */ NULL));
+        task_set_running(task, preflight_start(w->context, w->turn, /* spec= */ NULL));
     return task->state == TASK_DONE || task->state == TASK_FAILED;
 }
 
@@ -192,13 +193,13 @@ static bool check_task_or_cancel(struct volume_work *w, const struct volume *fir
 
 /* ---- on the home ---- */
 
-static void watch_last_snapshots(struct volume_work *w, const struct volume *first)
+static void watch_move_snapshots(struct volume_work *w, const struct volume *first)
 {
     const struct volume *v;
 
     MOVE_FOREACH (v, w, first) {
         if (volume_is_pooled(v))
-            (void)check_task_or_cancel(w, first, copy_home_last_snapshot(w, v), v->name);
+            (void)check_task_or_cancel(w, first, copy_home_move_task(w, v), v->name);
     }
 }
 
@@ -213,8 +214,8 @@ static void advance_on_source(struct volume_work *w, const struct volume *first)
         return;
     }
     if (first->state == VOLUME_STATE_STOPPED)
-        watch_last_snapshots(w, first);
-    if (first->state != VOLUME_STATE_STOPPING || !is_flushed(w, first))
+        watch_move_snapshots(w, first);
+    if (first->state != VOLUME_STATE_STOPPING || !ensure_flushed(w, first))
         return;
     MOVE_FOREACH (v, w, first) {
         if (mounting_is_used(w->locals, v->name))
@@ -225,8 +226,8 @@ static void advance_on_source(struct volume_work *w, const struct volume *first)
 
 /* ---- on the target ---- */
 
-static bool could_start(struct volume_work *w, const struct volume *first,
-                        const struct volume_group *group)
+static bool probe_services(struct volume_work *w, const struct volume *first,
+                           const struct volume_group *group)
 {
     const struct catalog *c = &w->context->catalog;
     bool all = true;
@@ -235,20 +236,20 @@ static bool could_start(struct volume_work *w, const struct volume *first,
         const struct service *s = group->services[k];
         const struct service_spec *spec = service_spec(c, s);
 
-        if (!service_active(c, s))
+        if (!service_is_active(c, s))
             continue;
         struct task *task = tasks_get(w->tasks, w->turn, TASK_PROBE, &s->id, &first->move);
 
         if (task->state == TASK_NEW)
-            task_run(task, preflight_start(w->context, w->turn, spec));
+            task_set_running(task, preflight_start(w->context, w->turn, spec));
         all &= check_task_or_cancel(w, first, task, s->row.name);
-        all &= blobs_want_all(w->blobs, w->context, w->turn, spec);
+        all &= blobs_ensure_all(w->blobs, w->context, w->turn, spec);
     }
     return all;
 }
 
-static void expect_healthy(struct volume_work *w, const struct volume *first,
-                           const struct volume_group *group)
+static void record_healthy_services(struct volume_work *w, const struct volume *first,
+                                    const struct volume_group *group)
 {
     struct ulid *ids = arena_array(&w->draft.mem, VOLUME_EXPECTED_MAX_ITEMS, sizeof(*ids));
     struct volume *next = volume_draft_edit(&w->draft, first);
@@ -260,7 +261,7 @@ static void expect_healthy(struct volume_work *w, const struct volume *first,
         const struct service *s = group->services[k];
 
         if (!service_is_one_shot(&w->context->catalog, s) && !s->job &&
-            service_healthy(&w->context->catalog, s))
+            service_count_healthy(&w->context->catalog, s))
             ids[next->expected_n++] = s->id;
     }
 }
@@ -283,8 +284,8 @@ static bool is_nearly_fetched(struct volume_work *w, const struct volume *first,
 {
     const struct task *task = watch_fetching(w, first, v);
 
-    return task && task->rounds && !task->failures &&
-           (task->bytes <= ARRIVAL_SMALL_PASS || task->rounds >= ARRIVAL_PASSES);
+    return task && task->runs && !task->failures &&
+           (task->bytes <= ARRIVAL_SMALL_PASS || task->runs >= ARRIVAL_PASSES);
 }
 
 static void run_live_passes(struct volume_work *w, const struct volume *first)
@@ -293,7 +294,7 @@ static void run_live_passes(struct volume_work *w, const struct volume *first)
     const struct volume *v;
     bool all = true;
 
-    if (!could_start(w, first, &group))
+    if (!probe_services(w, first, &group))
         return;
     MOVE_FOREACH (v, w, first) {
         if (volume_is_pooled(v)) {
@@ -304,25 +305,26 @@ static void run_live_passes(struct volume_work *w, const struct volume *first)
 
         if (task->state == TASK_NEW ||
             (task->state == TASK_DONE && task->bytes > ARRIVAL_SMALL_PASS &&
-             task->rounds < ARRIVAL_PASSES))
+             task->runs < ARRIVAL_PASSES))
             volume_work_transfer(w, task, v, DATA_PASS_LIVE);
         all &= check_task_or_cancel(w, first, task, v->name);
     }
     if (!all)
         return;
-    expect_healthy(w, first, &group);
+    record_healthy_services(w, first, &group);
     set_state(w, first, VOLUME_STATE_STOPPING);
 }
 
 /* Runs the last pass, and returns true once the data is here. Consensus may commit the change of home while this
  * host crashes without learning so. The stored row then prevents it from copying again over what has become the live
  * volume. */
-static bool has_arrived(struct volume_work *w, const struct volume *first, const struct volume *v)
+static bool finish_transfer(struct volume_work *w, const struct volume *first,
+                            const struct volume *v)
 {
     struct stored_row row;
 
     if (volume_is_pooled(v)) {
-        struct copy_row own = copy_work_row(w, &w->context->self, &v->pool.set);
+        struct copy_row own = copy_work_read(w, &w->context->self, &v->pool.set);
 
         return watch_fetching(w, first, v) && ulid_equal(&own.snapshot.move, &v->move);
     }
@@ -348,8 +350,8 @@ static void run_final_pass(struct volume_work *w, const struct volume *first)
     bool all = true;
 
     MOVE_FOREACH (v, w, first)
-        all &= has_arrived(w, first, v);
-    if (!all || !is_flushed(w, first))
+        all &= finish_transfer(w, first, v);
+    if (!all || !ensure_flushed(w, first))
         return;
     MOVE_FOREACH (v, w, first) {
         struct volume *next = volume_draft_edit(&w->draft, v);
@@ -360,7 +362,7 @@ static void run_final_pass(struct volume_work *w, const struct volume *first)
         next->target = (struct ulid){0};
         if (!volume_is_pooled(v))
             continue;
-        next->pool.base = copy_work_row(w, &v->target, &v->pool.set).snapshot.id;
+        next->pool.base = copy_work_read(w, &v->target, &v->pool.set).snapshot.id;
         next->pool.superseded = v->pool.generation;
         next->pool.generation = v->move;
         next->pool.term = copy_fence_of(&w->context->catalog, &v->target);
@@ -373,7 +375,7 @@ static void advance_on_target(struct volume_work *w, const struct volume *first)
     const struct volume *v;
 
     MOVE_FOREACH (v, w, first) {
-        if (volume_is_left_on(v, &w->context->self))
+        if (volume_has_leftover_on(v, &w->context->self))
             return; /* a copy from an earlier move is still being deleted */
     }
     if (first->state == VOLUME_STATE_COPYING)
@@ -392,7 +394,7 @@ static enum outcome outcome_of(const struct volume_work *w, const struct service
     enum outcome ret = OUTCOME_PENDING;
     struct local *i;
 
-    if (!s || !service_wanted(&w->context->catalog, s))
+    if (!s || !service_wanted_count(&w->context->catalog, s))
         return OUTCOME_HEALTHY;
     TREE_FOREACH_FROM(i, local_tree, locals_first(w->locals))
     {
@@ -423,21 +425,22 @@ static void move_back(struct volume_work *w, const struct volume *first,
         next->previous = (struct ulid){0};
         next->expected_n = 0;
         next->returned = true;
-        volume_work_note(w, v,
-                         "moved back, because " BYTES_FMT " did not become healthy on " BYTES_FMT
-                         "%s" BYTES_FMT,
-                         BYTES_ARG(failed->row.name), BYTES_ARG(host_name(w, &v->home)),
-                         why.len ? ": " : "", BYTES_ARG(why));
+        volume_work_set_note(w, v,
+                             "moved back, because " BYTES_FMT
+                             " did not become healthy on " BYTES_FMT "%s" BYTES_FMT,
+                             BYTES_ARG(failed->row.name), BYTES_ARG(host_name(w, &v->home)),
+                             why.len ? ": " : "", BYTES_ARG(why));
     }
 }
 
 static void await_services(struct volume_work *w, const struct volume *first)
 {
     const struct catalog *c = &w->context->catalog;
-    kith_time until_us = tasks_get(w->tasks, w->turn, TASK_WAIT, &first->id, &first->move)->at_us +
-                         VOLUME_START_TIMEOUT;
-    const struct service *late = NULL;
-    struct bytes late_why = {0};
+    kith_time until_us =
+        tasks_get(w->tasks, w->turn, TASK_WAIT, &first->id, &first->move)->updated_us +
+        VOLUME_START_TIMEOUT;
+    const struct service *unhealthy = NULL;
+    struct bytes unhealthy_why = {0};
     const struct volume *v;
 
     for (uint32_t k = 0; k < first->expected_n; k++) {
@@ -447,18 +450,18 @@ static void await_services(struct volume_work *w, const struct volume *first)
 
         if (outcome == OUTCOME_HEALTHY)
             continue;
-        late = s;
-        late_why = why;
+        unhealthy = s;
+        unhealthy_why = why;
         until_us += (kith_time)service_spec(c, s)->check.start_period_ms * KITH_MS;
         if (outcome == OUTCOME_FAILED) {
             until_us = 0;
             break;
         }
     }
-    if (late && !volume_work_is_due(w, until_us))
+    if (unhealthy && !volume_work_is_due(w, until_us))
         return;
-    if (late && node_is_alive(c, &first->previous)) {
-        move_back(w, first, late, late_why);
+    if (unhealthy && node_is_alive(c, &first->previous)) {
+        move_back(w, first, unhealthy, unhealthy_why);
         return;
     }
     MOVE_FOREACH (v, w, first)
@@ -474,7 +477,7 @@ static bool is_first_of_move(const struct volume_work *w, const struct volume *v
     return earlier == v;
 }
 
-void volume_move_settle(struct volume_work *w)
+void volume_move_reconcile(struct volume_work *w)
 {
     const struct ulid *self = &w->context->self;
     const struct volume *v;

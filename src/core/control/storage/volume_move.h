@@ -30,6 +30,6 @@ bool volume_move_begin(struct volume_work *w, const struct volume *v, const stru
 /* Drafts the cancellation of a move that has not reached `starting`. */
 void volume_move_cancel(struct volume_work *w, const struct volume *v, const char *why);
 
-void volume_move_settle(struct volume_work *w);
+void volume_move_reconcile(struct volume_work *w);
 
 #endif

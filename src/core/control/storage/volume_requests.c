@@ -22,7 +22,7 @@ struct volume_request {
     struct volume_request *next;
     struct change_volume change; /* allocated in `mem` */
     struct waiter client;
-    kith_time until_us;
+    kith_time deadline_us;
     bool drafted;
     uint64_t first_table; /* number of the volume table that the first draft was based on */
     struct buf text;      /* the response message */
@@ -58,7 +58,7 @@ static bool find_host(struct volume_work *w, struct volume_request *r, const str
     struct volume_group group = volumes_group(&w->context->catalog, r->change.name, &w->draft.mem);
 
     *ret = *named;
-    if (ulid_is_zero(named) && !volume_work_choose(w, &group, except, ret))
+    if (ulid_is_zero(named) && !volume_work_choose_host(w, &group, except, ret))
         buf_str(&r->text,
                 "no host can run everything that mounts it: `kith why-not SERVICE` says why");
     else if (!node_is_alive(&w->context->catalog, ret))
@@ -131,7 +131,7 @@ static enum result handle_create(struct volume_work *w, struct volume_request *r
 static enum result confirm_home(struct volume_work *w, struct volume_request *r,
                                 const struct volume *v)
 {
-    if (r->drafted && w->draft.base->number != r->first_table)
+    if (r->drafted && w->draft.base->sequence != r->first_table)
         return set_response(r, RESULT_DONE, BYTES_FMT " stays on " BYTES_FMT, BYTES_ARG(v->name),
                             BYTES_ARG(host_name(w, &v->home)));
     (void)volume_draft_edit(&w->draft, v);
@@ -180,7 +180,7 @@ static enum result handle_promote(struct volume_work *w, struct volume_request *
                                       ", which is up: `kith volume move` loses nothing",
                             BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
     pool.promote = *host;
-    if (ulid_is_zero(host) ? !copy_status_best(c, w->turn, v, &pool.promote)
+    if (ulid_is_zero(host) ? !copy_status_find_best(c, w->turn, v, &pool.promote)
                            : !copy_status_can_serve(c, w->turn, v, host))
         return set_response(
             r, RESULT_REJECTED, "%s of " BYTES_FMT ": `kith volumes` lists the copies",
@@ -193,7 +193,7 @@ static enum result handle_promote(struct volume_work *w, struct volume_request *
     if (ulid_equal(&pool.promote, &v->pool.promote))
         return set_response(r, RESULT_DONE, BYTES_FMT " takes " BYTES_FMT " over",
                             BYTES_ARG(host_name(w, &pool.promote)), BYTES_ARG(v->name));
-    copy_work_edit(w, v, &pool);
+    copy_work_set_pool(w, v, &pool);
     return RESULT_PENDING;
 }
 
@@ -247,7 +247,7 @@ static enum result handle_replace(struct volume_work *w, struct volume_request *
                             BYTES_FMT " is on " BYTES_FMT
                                       ", which is up: move it with its data, without --empty",
                             BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
-    if (volume_is_pooled(v) && copy_status_best(&w->context->catalog, w->turn, v, &home))
+    if (volume_is_pooled(v) && copy_status_find_best(&w->context->catalog, w->turn, v, &home))
         return set_response(r, RESULT_REJECTED,
                             BYTES_FMT " has a copy of " BYTES_FMT
                                       ": continue with that by `kith volume promote`",
@@ -291,7 +291,8 @@ static enum result remove_selected(struct volume_work *w, struct volume_request 
     uint32_t count = 0;
 
     VOLUMES_FOREACH (v, w) {
-        const struct service *user = is_selected(&r->change, v) ? volume_work_user(w, v) : NULL;
+        const struct service *user =
+            is_selected(&r->change, v) ? volume_work_find_user(w, v) : NULL;
 
         if (user)
             return set_response(r, RESULT_REJECTED,
@@ -378,7 +379,7 @@ void volume_requests_deinit(struct volume_requests *all)
 /* Returns false once the client has its response. */
 static bool advance_request(struct volume_work *w, struct volume_request *r)
 {
-    if (volume_work_is_due(w, r->until_us)) {
+    if (volume_work_is_due(w, r->deadline_us)) {
         waiter_fail(
             &r->client, w->turn, FAIL_CODE_NOT_READY,
             bytes_str(
@@ -394,11 +395,11 @@ static bool advance_request(struct volume_work *w, struct volume_request *r)
 
     if (result == RESULT_PENDING) {
         if (!r->drafted)
-            r->first_table = w->draft.base->number;
+            r->first_table = w->draft.base->sequence;
         r->drafted = true;
         volume_draft_close(&w->draft);
     } else if (result == RESULT_DONE) {
-        waiter_done(&r->client, w->turn, buf_bytes(&r->text));
+        waiter_respond_done(&r->client, w->turn, buf_bytes(&r->text));
     } else {
         waiter_fail(&r->client, w->turn,
                     result == RESULT_REJECTED    ? FAIL_CODE_REJECTED
@@ -409,7 +410,7 @@ static bool advance_request(struct volume_work *w, struct volume_request *r)
     return result == RESULT_PENDING;
 }
 
-void volume_requests_settle(struct volume_requests *all, struct volume_work *w)
+void volume_requests_reconcile(struct volume_requests *all, struct volume_work *w)
 {
     struct ulid proposer;
 
@@ -419,14 +420,14 @@ void volume_requests_settle(struct volume_requests *all, struct volume_work *w)
         else
             remove_request(all, at);
     }
-    if (w->draft.base->count && control_keys_proposer(w->context, &proposer) &&
+    if (w->draft.base->count && control_keys_find_proposer(w->context, &proposer) &&
         ulid_equal(&proposer, &w->context->self))
         release_forgotten(w);
 }
 
 static const char *validate_change(const struct context *c, const struct change_volume *change)
 {
-    if (members_feature(c->catalog.members) < FEATURE_STORAGE &&
+    if (members_feature_level(c->catalog.members) < FEATURE_STORAGE &&
         (change->action != VOLUME_ACTION_REMOVE || change->name.len))
         return "some hosts run a version without volumes: upgrade them first";
     if (change->action > VOLUME_ACTION_PROMOTE)
@@ -436,11 +437,11 @@ static const char *validate_change(const struct context *c, const struct change_
 
     if (volume_is_directory(change->from))
         return "a data directory cannot be cloned: `kith restore --from` copies its backup";
-    if (!(named_only ? volume_name_ok(change->name) : volume_reference_ok(change->name)) &&
+    if (!(named_only ? volume_name_is_valid(change->name) : volume_ref_is_valid(change->name)) &&
         !(change->action == VOLUME_ACTION_REMOVE && !change->name.len && change->stack.len))
         return VOLUME_NAME_RULE;
     return (change->seed.len || change->action == VOLUME_ACTION_SYNC) &&
-                   !blob_digest_ok(change->seed)
+                   !blob_digest_is_valid(change->seed)
                ? "the seed is not a SHA-256"
                : NULL;
 }
@@ -459,11 +460,11 @@ void volume_requests_receive(struct volume_requests *all, const struct context *
     *at = r;
     all->count++;
     r->client = waiter_of(in);
-    r->until_us = t->now_us + VOLUME_REQUEST_TIMEOUT;
+    r->deadline_us = t->now_us + VOLUME_REQUEST_TIMEOUT;
     if (ulid_is_zero(&r->change.id))
         r->change.id = turn_ulid(t);
     if (!readable)
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else if (fault)
         turn_fail(t, in, FAIL_CODE_REJECTED, "%s", fault);
     else if (all->count > VOLUME_REQUESTS_MAX)

@@ -20,6 +20,6 @@ void volume_requests_deinit(struct volume_requests *all);
 void volume_requests_receive(struct volume_requests *all, const struct context *c, struct turn *t,
                              const struct incoming *in);
 /* Must be called first, while the draft is empty. */
-void volume_requests_settle(struct volume_requests *all, struct volume_work *w);
+void volume_requests_reconcile(struct volume_requests *all, struct volume_work *w);
 
 #endif

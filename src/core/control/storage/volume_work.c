@@ -13,7 +13,7 @@ bool volume_work_is_due(struct volume_work *w, kith_time at_us)
 {
     if (w->turn->now_us >= at_us)
         return true;
-    w->at_us = kith_time_min(w->at_us, at_us);
+    w->deadline_us = kith_time_min(w->deadline_us, at_us);
     return false;
 }
 
@@ -26,16 +26,17 @@ void volume_work_transfer(struct volume_work *w, struct task *task, const struct
                                        : VOLUMES_SERVICE;
     struct bytes slot = is_directory ? volume_directory_slot(v->name) : bytes_str(id.s);
 
-    task_run(task, stored_rows_transfer(w->context, w->turn, service,
-                                        (struct effect_move_data){.pass = pass,
-                                                                  .slot = slot,
-                                                                  .from = v->home,
-                                                                  .data = v->id,
-                                                                  .seed = v->seed,
-                                                                  .keep_times = v->imported}));
+    task_set_running(task,
+                     stored_rows_transfer(w->context, w->turn, service,
+                                          (struct effect_move_data){.pass = pass,
+                                                                    .slot = slot,
+                                                                    .from = v->home,
+                                                                    .data = v->id,
+                                                                    .seed = v->seed,
+                                                                    .keep_times = v->imported}));
 }
 
-void volume_work_note(struct volume_work *w, const struct volume *v, const char *format, ...)
+void volume_work_set_note(struct volume_work *w, const struct volume *v, const char *format, ...)
 {
     va_list args;
 
@@ -59,7 +60,7 @@ void volume_work_remove(struct volume_work *w, const struct volume *v)
         volume_draft_set_leftover(&w->draft, next, &hosts[k], /* on= */ true);
 }
 
-const struct service *volume_work_user(struct volume_work *w, const struct volume *v)
+const struct service *volume_work_find_user(struct volume_work *w, const struct volume *v)
 {
     const struct catalog *c = &w->context->catalog;
     struct volume_group group = volumes_group(c, v->name, &w->draft.mem);
@@ -76,20 +77,20 @@ static bool find_target(struct volume_work *w, const struct service *s, const st
 {
     struct slot first = slot_ordinal(0);
 
-    return place_target(w->place, w->context, w->turn, catalog_get(&w->context->catalog, &s->id),
-                        &first, wanted, ret);
+    return place_pick_target(w->place, w->context, w->turn,
+                             catalog_get(&w->context->catalog, &s->id), &first, wanted, ret);
 }
 
-const struct service *volume_work_unplaceable(struct volume_work *w,
-                                              const struct volume_group *group,
-                                              const struct ulid *node)
+const struct service *volume_work_find_unplaceable(struct volume_work *w,
+                                                   const struct volume_group *group,
+                                                   const struct ulid *node)
 {
     struct ulid same;
 
     for (uint32_t k = 0; k < group->services_n; k++) {
         const struct service *s = group->services[k];
 
-        if (service_active(&w->context->catalog, s) && !service_is_placed_on(s, node) &&
+        if (service_is_active(&w->context->catalog, s) && !service_is_placed_on(s, node) &&
             !find_target(w, s, node, &same))
             return s;
     }
@@ -100,7 +101,7 @@ bool volume_work_is_candidate(struct volume_work *w, const struct volume_group *
                               const struct ulid *except, const struct ulid *node)
 {
     return !ulid_equal(node, except) && node_is_alive(&w->context->catalog, node) &&
-           !drains_has(&w->context->drains, node) && !volume_work_unplaceable(w, group, node);
+           !drains_has(&w->context->drains, node) && !volume_work_find_unplaceable(w, group, node);
 }
 
 static uint32_t count_volumes_on(const struct volume_work *w, const struct ulid *node)
@@ -113,8 +114,8 @@ static uint32_t count_volumes_on(const struct volume_work *w, const struct ulid 
     return ret;
 }
 
-bool volume_work_choose(struct volume_work *w, const struct volume_group *group,
-                        const struct ulid *except, struct ulid *ret)
+bool volume_work_choose_host(struct volume_work *w, const struct volume_group *group,
+                             const struct ulid *except, struct ulid *ret)
 {
     const struct members *all = w->context->catalog.members;
     uint32_t fewest = UINT32_MAX;

@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_VOLUME_WORK_H
 #define KITH_CONTROL_VOLUME_WORK_H
 /* The context of one reconciliation step for volumes, and helpers shared by the volume, copy and snapshot modules.
- * The context lives for one storage_settle(), and borrows everything except its draft. */
+ * The context lives for one storage_reconcile(), and borrows everything except its draft. */
 #include "core/control/common/context.h"
 #include "core/control/storage/tasks.h"
 #include "core/control/storage/volume_draft.h"
@@ -21,7 +21,7 @@ struct volume_work {
     struct key_store *store;
     struct write_lease *lease;
     struct volume_draft draft;
-    kith_time at_us; /* deadline for the next step, even without changes */
+    kith_time deadline_us; /* deadline for the next step, even without changes */
 };
 
 #define VOLUMES_FOREACH(v, w)                                                                      \
@@ -34,23 +34,23 @@ bool volume_work_is_due(struct volume_work *w, kith_time at_us);
 void volume_work_transfer(struct volume_work *w, struct task *task, const struct volume *v,
                           enum data_pass pass);
 /* Sets the volume's note, a status message for users, in the draft if it differs. */
-void volume_work_note(struct volume_work *w, const struct volume *v, const char *format, ...)
+void volume_work_set_note(struct volume_work *w, const struct volume *v, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* A service of the group that cannot be placed on `node`, or NULL if all can. */
-const struct service *volume_work_unplaceable(struct volume_work *w,
-                                              const struct volume_group *group,
-                                              const struct ulid *node);
+const struct service *volume_work_find_unplaceable(struct volume_work *w,
+                                                   const struct volume_group *group,
+                                                   const struct ulid *node);
 /* Whether `node` is alive, is not drained, differs from `except` (which may be zero), and can run the whole group. */
 bool volume_work_is_candidate(struct volume_work *w, const struct volume_group *group,
                               const struct ulid *except, const struct ulid *node);
 /* Picks the best candidate host. Returns false if there is none. */
-bool volume_work_choose(struct volume_work *w, const struct volume_group *group,
-                        const struct ulid *except, struct ulid *ret);
+bool volume_work_choose_host(struct volume_work *w, const struct volume_group *group,
+                             const struct ulid *except, struct ulid *ret);
 
 /* Like volume_draft_remove(), but includes the hosts that retain data from before a failover. */
 void volume_work_remove(struct volume_work *w, const struct volume *v);
 /* A service that mounts the volume and is not removed, or NULL. */
-const struct service *volume_work_user(struct volume_work *w, const struct volume *v);
+const struct service *volume_work_find_user(struct volume_work *w, const struct volume *v);
 
 #endif

@@ -14,7 +14,7 @@ static void propose_lease(struct volume_work *w, const struct lease_row *row)
     struct buf key = {0};
 
     placement_key_put(&key, &id, &slot);
-    claiming_lease(w->store, w->context, w->turn, buf_bytes(&key), row);
+    claiming_request_lease(w->store, w->context, w->turn, buf_bytes(&key), row);
     buf_deinit(&key);
 }
 
@@ -26,29 +26,29 @@ bool write_lease_renew(struct volume_work *w)
     const struct observed_lease *known = copy_lease_of(&c->catalog, &c->self);
     struct lease_row row = known ? known->row : (struct lease_row){0};
 
-    if (ulid_is_zero(&l->run))
-        l->run = turn_ulid(w->turn);
-    bool ours = !row.ended && ulid_equal(&row.instance, &l->run);
+    if (ulid_is_zero(&l->run_id))
+        l->run_id = turn_ulid(w->turn);
+    bool ours = !row.ended && ulid_equal(&row.instance, &l->run_id);
 
-    if (ours && row.asked_us + LEASE_TERM > c->pool.until_us) {
-        c->pool.until_us = row.asked_us + LEASE_TERM;
+    if (ours && row.asked_us + LEASE_TERM > c->pool.lease_until_us) {
+        c->pool.lease_until_us = row.asked_us + LEASE_TERM;
         c->pool.fence = row.fence;
         c->dirty = true;
         l->granted_us = t->now_us;
     }
     if ((!ours || volume_work_is_due(w, t->now_us + row.asked_us + LEASE_RENEW - t->boot_us)) &&
-        (l->number != row.number + 1 || volume_work_is_due(w, l->retry_us))) {
-        l->number = row.number + 1;
+        (l->request_seq != row.number + 1 || volume_work_is_due(w, l->retry_us))) {
+        l->request_seq = row.number + 1;
         l->retry_us = t->now_us + LEASE_RETRY;
         (void)volume_work_is_due(w, l->retry_us);
         propose_lease(w, &(struct lease_row){.node = c->self,
-                                             .instance = l->run,
-                                             .number = l->number,
+                                             .instance = l->run_id,
+                                             .number = l->request_seq,
                                              .fence = row.fence,
                                              .asked_us = t->boot_us,
                                              .lasts_ms = DURATION_MS});
     }
-    return ours && c->pool.until_us - t->boot_us >= LEASE_TERM - LEASE_FRESH;
+    return ours && c->pool.lease_until_us - t->boot_us >= LEASE_TERM - LEASE_FRESH;
 }
 
 bool write_lease_revoke(struct volume_work *w, const struct volume *v)

@@ -15,8 +15,8 @@
 
 struct write_lease { /* valid when zeroed */
     /* Identifies this daemon run's requests, because timestamps from an earlier boot are meaningless. */
-    struct ulid run;
-    uint64_t number;      /* sequence number of the last request */
+    struct ulid run_id;
+    uint64_t request_seq; /* sequence number of the last request */
     kith_time retry_us;   /* when to resend that request */
     kith_time granted_us; /* when the lease was last renewed */
     kith_time revoke_us;  /* when to retry revocations */

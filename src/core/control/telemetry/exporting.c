@@ -9,7 +9,7 @@
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
 
-#define ORPHAN_US (1 * KITH_HOUR)
+#define ORPHAN_MIN_AGE_US (1 * KITH_HOUR)
 
 /* ---- settings ---- */
 
@@ -21,8 +21,8 @@ static void wipe_secret(struct bytes secret)
 
 /* Decrypts the secret headers. Returns an error message, or NULL on success. `opened` receives the plaintexts, which
  * the caller must wipe. */
-static const char *open_secrets(struct effect_telemetry *e, struct bytes *opened,
-                                const struct context *c, const struct turn *t, struct arena *mem)
+static const char *decrypt_secrets(struct effect_telemetry *e, struct bytes *opened,
+                                   const struct context *c, const struct turn *t, struct arena *mem)
 {
     uint32_t n = e->settings.secret_headers_n;
     struct bytes *values = arena_array(mem, n, sizeof(*values));
@@ -41,7 +41,7 @@ static const char *open_secrets(struct effect_telemetry *e, struct bytes *opened
     return NULL;
 }
 
-static uint64_t hash_of(const struct effect_telemetry *e)
+static uint64_t hash_settings(const struct effect_telemetry *e)
 {
     struct buf text = {0};
 
@@ -65,19 +65,19 @@ static void send_settings(struct exporting *e, const struct context *c, struct t
         .cluster_name = wire_text_clip(c->cluster_name, EFFECT_TELEMETRY_CLUSTER_NAME_MAX),
         .version = wire_text_clip(e->version, EFFECT_TELEMETRY_VERSION_MAX)};
     bool on = telemetry_rules_sinks(&config.settings) != 0;
-    const char *why = on ? open_secrets(&config, opened, c, t, &mem) : NULL;
+    const char *why = on ? decrypt_secrets(&config, opened, c, t, &mem) : NULL;
 
     if (why)
-        config.problem = wire_text_make(&mem, bytes_str(why), EFFECT_TELEMETRY_PROBLEM_MAX);
-    uint64_t hash = on ? hash_of(&config) : 0;
+        config.problem = wire_text_sanitize(&mem, bytes_str(why), EFFECT_TELEMETRY_PROBLEM_MAX);
+    uint64_t hash = on ? hash_settings(&config) : 0;
 
     if (hash != e->sent_hash) {
         effects_add(t->out, &(struct effect){.kind = EFFECT_TELEMETRY, .telemetry = config});
         e->interval_us = (kith_time)config.settings.metrics_interval_ms * KITH_MS;
-        e->push_us = t->now_us;
+        e->next_push_us = t->now_us;
     }
     e->sent_hash = hash;
-    e->on = on;
+    e->enabled = on;
     e->stale = false;
     for (uint32_t i = 0; i < config.settings.secret_headers_n; i++)
         wipe_secret(opened[i]);
@@ -87,7 +87,7 @@ static void send_settings(struct exporting *e, const struct context *c, struct t
 void exporting_start(struct exporting *e, struct context *c, struct turn *t, struct bytes version)
 {
     e->version = bytes_of(mem_copy(version.data, version.len), version.len);
-    e->published = exporting_stored(t->state, &c->self, &e->mem).exports_n > 0;
+    e->published = exporting_read_status(t->state, &c->self, &e->mem).exports_n > 0;
     send_settings(e, c, t);
 }
 
@@ -103,7 +103,7 @@ void exporting_on_row(struct exporting *e, const struct row *row)
         e->stale = e->stale || bytes_equal_str(row->key, TELEMETRY_KEY);
     else if (row->table == TABLE_ID_SECRET || row->table == TABLE_ID_SEALING_KEY ||
              row->table == TABLE_ID_MEMBER)
-        e->stale = e->stale || e->on;
+        e->stale = e->stale || e->enabled;
 }
 
 /* ---- the state of the exports ---- */
@@ -125,8 +125,8 @@ static struct bytes status_key(const struct ulid *node, struct arena *mem)
     return bytes_str(arena_printf(mem, TELEMETRY_KEY "/%s", ulid_text(node).s));
 }
 
-struct telemetry_status exporting_stored(const struct state *state, const struct ulid *node,
-                                         struct arena *mem)
+struct telemetry_status exporting_read_status(const struct state *state, const struct ulid *node,
+                                              struct arena *mem)
 {
     struct telemetry_status status;
     struct wire_error err;
@@ -147,7 +147,7 @@ static bool pushes_metrics(const struct telemetry_status *status)
     return false;
 }
 
-bool exporting_reports_cluster(const struct context *c, const struct turn *t)
+bool exporting_is_cluster_reporter(const struct context *c, const struct turn *t)
 {
     const struct members *members = c->catalog.members;
     struct arena mem = {0};
@@ -157,7 +157,7 @@ bool exporting_reports_cluster(const struct context *c, const struct turn *t)
          m = members_next(members, m)) {
         if (ulid_compare(&m->id, &c->self) >= 0 || !node_is_alive(&c->catalog, &m->id))
             continue;
-        struct telemetry_status status = exporting_stored(t->state, &m->id, &mem);
+        struct telemetry_status status = exporting_read_status(t->state, &m->id, &mem);
 
         first = !pushes_metrics(&status);
     }
@@ -200,7 +200,8 @@ static void delete_orphan(struct context *c, struct turn *t, struct arena *mem)
          row = state_next(t->state, row, prefix)) {
         if (ulid_parse(&node, bytes_of(row->key.data + prefix.len, row->key.len - prefix.len)) ||
             may_return(members_get(c->catalog.members, &node)) ||
-            t->wall_us - exporting_stored(t->state, &node, mem).at_ms * KITH_MS < ORPHAN_US)
+            t->wall_us - exporting_read_status(t->state, &node, mem).at_ms * KITH_MS <
+                ORPHAN_MIN_AGE_US)
             continue;
         (void)context_delete(c, t, TABLE_ID_CLUSTER, status_key(&node, mem), /* major= */ 0);
         return;
@@ -212,7 +213,7 @@ static void publish_status(struct exporting *e, struct context *c, struct turn *
 {
     struct arena mem = {0};
     struct buf value = {0};
-    struct telemetry_status old = exporting_stored(t->state, &c->self, &mem), now = e->status;
+    struct telemetry_status old = exporting_read_status(t->state, &c->self, &mem), now = e->status;
     kith_time delay_us = row_delay(&old, &now);
 
     e->published = old.exports_n || now.exports_n;
@@ -236,12 +237,12 @@ bool exporting_tick(struct exporting *e, struct context *c, struct turn *t)
 {
     if (e->stale)
         send_settings(e, c, t);
-    if (e->status.exports_n || (!e->on && e->published))
+    if (e->status.exports_n || (!e->enabled && e->published))
         publish_status(e, c, t);
-    if (!e->on || !e->interval_us || t->now_us < e->push_us)
+    if (!e->enabled || !e->interval_us || t->now_us < e->next_push_us)
         return false;
-    e->push_us += e->interval_us;
-    if (e->push_us < t->now_us) /* skip missed pushes */
-        e->push_us = t->now_us;
+    e->next_push_us += e->interval_us;
+    if (e->next_push_us < t->now_us) /* skip missed pushes */
+        e->next_push_us = t->now_us;
     return true;
 }

@@ -16,10 +16,11 @@
 
 struct exporting { /* valid when zeroed */
     bool stale;    /* the settings or their secrets may have changed */
-    bool on;
+    bool enabled;
     uint64_t sent_hash; /* hash of the last effect */
     struct bytes version;
-    kith_time interval_us, push_us; /* metrics push interval (0: disabled), and the next push */
+    kith_time interval_us,
+        next_push_us;               /* metrics push interval (0: disabled), and the next push */
     struct telemetry_status status; /* the daemon's last report, in mem */
     struct arena mem;
     kith_time written_us; /* time of the last row write; 0 if none since the start */
@@ -38,10 +39,10 @@ bool exporting_tick(struct exporting *e, struct context *c, struct turn *t);
 
 /* Whether this host pushes the metrics of the whole cluster. It does unless a live host with a lower id reports a
  * working metrics export. This skips hosts that run an older version or cannot reach the receiver. */
-bool exporting_reports_cluster(const struct context *c, const struct turn *t);
+bool exporting_is_cluster_reporter(const struct context *c, const struct turn *t);
 
 /* A host's published status, decoded into `mem`; zeroed if there is none. */
-struct telemetry_status exporting_stored(const struct state *state, const struct ulid *node,
-                                         struct arena *mem);
+struct telemetry_status exporting_read_status(const struct state *state, const struct ulid *node,
+                                              struct arena *mem);
 
 #endif

@@ -11,15 +11,15 @@
  *
  * - An eager neighbour announces and sends at the same time, on two connections. If only the announcement has arrived,
  *   the payload was lost, and TCP retransmits it after 200 ms and a round trip. The peer pulls only if that is lost
- *   too: after BROADCAST_SOON and five quarters of a round trip, from the nearest neighbour that announced it.
+ *   too: after BROADCAST_EAGER_WAIT and five quarters of a round trip, from the nearest neighbour that announced it.
  * - If no eager neighbour has announced it, the fault is further up the tree, and all peers below it miss the same
- *   payload. Each waits a random time from BROADCAST_LATE to BROADCAST_LATE_MAX, and the first to pull forwards it to
- *   the others.
+ *   payload. Each waits a random time from BROADCAST_LAZY_WAIT to BROADCAST_LAZY_WAIT_MAX, and the first to pull
+ *   forwards it to the others.
  *
  * The first hops go to all neighbours, eager or not, until one in BROADCAST_SEEDS members has the payload. These seeds
  * shorten the paths to all others, and ensure that no subtree is missed if the tree changes at that moment. Each seed
  * costs about one copy. When probes return late, as they do under packet loss, it is one in BROADCAST_SEEDS_LOSS
- * (core_sees_loss()). A gap in an origin's numbers is pulled from the sender of the next broadcast.
+ * (core_has_packet_loss()). A gap in an origin's numbers is pulled from the sender of the next broadcast.
  *
  * A peer is busy while broadcasts arrive less than BROADCAST_BUSY apart. It then saves frames in three ways:
  *
@@ -41,15 +41,15 @@
 #include "core/gossip/broadcast/broadcast_tree.h"
 #include "lib/base/token_bucket.h"
 
-#define BROADCAST_KEEP       256
-#define BROADCAST_KEEP_BYTES (1u << 20)
-#define BROADCAST_KEEP_US    (20 * KITH_SEC)
-#define BROADCAST_HOPS_MAX   64
-#define BROADCAST_SEEDS      50
-#define BROADCAST_SEEDS_LOSS 10
-#define BROADCAST_SOON       (230 * KITH_MS)
-#define BROADCAST_LATE       (150 * KITH_MS)
-#define BROADCAST_LATE_MAX   (600 * KITH_MS)
+#define BROADCAST_KEEP          256
+#define BROADCAST_KEEP_BYTES    (1u << 20)
+#define BROADCAST_KEEP_US       (20 * KITH_SEC)
+#define BROADCAST_HOPS_MAX      64
+#define BROADCAST_SEEDS         50
+#define BROADCAST_SEEDS_LOSS    10
+#define BROADCAST_EAGER_WAIT    (230 * KITH_MS)
+#define BROADCAST_LAZY_WAIT     (150 * KITH_MS)
+#define BROADCAST_LAZY_WAIT_MAX (600 * KITH_MS)
 /* An announcement is sent immediately after an idle period, and otherwise batched for this long. Under packet loss
  * each frame can block those behind it, and pulls wait longer than this anyway. */
 #define BROADCAST_GATHER         (50 * KITH_MS)
@@ -65,37 +65,37 @@ struct broadcast;
 
 struct broadcast *broadcast_new(struct core *core, const struct neighbours *links,
                                 struct broadcast_tree *tree);
-void broadcast_free(struct broadcast *s);
+void broadcast_free(struct broadcast *b);
 /* Call when the overlay switches to partial view, and back to full view. Stopping discards all broadcasts in flight. */
-void broadcast_start(struct broadcast *s, struct turn *t);
-void broadcast_stop(struct broadcast *s);
+void broadcast_start(struct broadcast *b, struct turn *t);
+void broadcast_stop(struct broadcast *b);
 
 /* Broadcasts rows with this peer as the origin. The effects carry the current wait token. */
-void broadcast_originate(struct broadcast *s, struct turn *t, const struct bytes *records,
+void broadcast_originate(struct broadcast *b, struct turn *t, const struct bytes *records,
                          uint32_t records_n);
 
 /* Handles the messages `cast` (a broadcast), `have` (an announcement) and `graft` (a pull), and returns false for
  * other kinds. For a new `cast`, *ret_new has the rows to merge, in `mem`; otherwise it is empty. The caller must
  * then call broadcast_forward(). */
-bool broadcast_receive(struct broadcast *s, struct turn *t, const struct incoming *in,
+bool broadcast_receive(struct broadcast *b, struct turn *t, const struct incoming *in,
                        struct arena *mem, struct cast *ret_new);
 
 /* Forwards the new broadcast from the last frame, if any. Set `with_rows` to false if a row lacks its owner's
  * signature, because receivers would blame this peer. The valid rows are then left to repair. */
-void broadcast_forward(struct broadcast *s, struct turn *t, bool with_rows);
+void broadcast_forward(struct broadcast *b, struct turn *t, bool with_rows);
 
 /* A peer is behind when this many announced broadcasts have not arrived. */
 #define BROADCAST_BEHIND 16
-bool broadcast_is_behind(const struct broadcast *s);
+bool broadcast_is_behind(const struct broadcast *b);
 /* Flushes the forwarding queues at the next time event, which becomes due immediately. */
-void broadcast_forward_now(struct broadcast *s, kith_time now_us);
+void broadcast_forward_now(struct broadcast *b, kith_time now_us);
 
 /* Call when a neighbour is removed. `slot` is its index in struct neighbours. */
-void broadcast_link_down(struct broadcast *s, int slot);
+void broadcast_on_link_down(struct broadcast *b, int slot);
 /* Announces the recent broadcasts to a new neighbour. */
-void broadcast_link_up(struct broadcast *s, struct turn *t, int slot);
+void broadcast_on_link_up(struct broadcast *b, struct turn *t, int slot);
 
-void broadcast_time(struct broadcast *s, struct turn *t);
-kith_time broadcast_deadline(const struct broadcast *s);
+void broadcast_on_time(struct broadcast *b, struct turn *t);
+kith_time broadcast_deadline(const struct broadcast *b);
 
 #endif

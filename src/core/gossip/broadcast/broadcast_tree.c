@@ -40,7 +40,7 @@ static uint64_t mean_rtt_us(const struct coord *coord, const struct coordinates_
 static bool find_better_root(const struct core *core, struct turn *t, struct ulid *ret)
 {
     struct coordinates_peer peers[COORDINATES_PEERS_MAX];
-    size_t n = coordinates_peers(core->coordinates, peers);
+    size_t n = coordinates_list_peers(core->coordinates, peers);
     struct coord own = coordinates_get(core->coordinates, t->state, &core->self);
     if (n < PEERS_MIN || !vivaldi_is_known(&own))
         return false;
@@ -49,7 +49,7 @@ static bool find_better_root(const struct core *core, struct turn *t, struct uli
     for (size_t i = 0; i < n; i++) {
         /* Rescale to exclude the candidate's distance to itself from the mean. */
         uint64_t us = mean_rtt_us(&peers[i].coord, peers, n) * n / (n - 1);
-        if (us >= best_us || !core_alive(core, &peers[i].id))
+        if (us >= best_us || !core_is_alive(core, &peers[i].id))
             continue;
         best_us = us;
         *ret = peers[i].id;
@@ -66,8 +66,8 @@ void broadcast_tree_init(struct broadcast_tree *tr, struct core *core,
     *tr = (struct broadcast_tree){.core = core,
                                   .links = links,
                                   .parent = -1,
-                                  .advertised_us = BROADCAST_TREE_FAR,
-                                  .choose_us = KITH_NEVER,
+                                  .advertised_us = BROADCAST_TREE_NO_PATH,
+                                  .parent_deadline_us = KITH_NEVER,
                                   .beacon_us = KITH_NEVER,
                                   .publish_us = KITH_NEVER};
 }
@@ -83,11 +83,11 @@ void broadcast_tree_stop(struct broadcast_tree *tr)
     broadcast_tree_init(tr, tr->core, tr->links);
 }
 
-uint32_t broadcast_tree_eager(const struct broadcast_tree *tr)
+uint32_t broadcast_tree_eager_mask(const struct broadcast_tree *tr)
 {
     uint32_t eager = 0;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (neighbours_has(tr->links, i) &&
+        if (neighbours_is_used(tr->links, i) &&
             (ulid_is_zero(&tr->root) || i == tr->parent || tr->hops[i].child))
             eager |= 1u << i;
     }
@@ -130,7 +130,7 @@ static void publish_beacon(struct broadcast_tree *tr, struct turn *t)
         tr->advertised_us = tr->distance_us;
     post_publish(t->post, t->out, WIRE_BEACON, buf_bytes(&payload));
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (neighbours_has(tr->links, i) && is_young(tr, t, i))
+        if (neighbours_is_used(tr->links, i) && is_young(tr, t, i))
             neighbours_send(tr->links, t, i, WIRE_BEACON, buf_bytes(&payload));
     }
     buf_deinit(&payload);
@@ -140,7 +140,7 @@ static void publish_beacon(struct broadcast_tree *tr, struct turn *t)
 
 static uint64_t distance_via(const struct broadcast_tree *tr, int slot)
 {
-    uint64_t step_us = (uint64_t)(neighbours_rtt_us(tr->links, slot) / 2 + BROADCAST_TREE_HOP);
+    uint64_t step_us = (uint64_t)(neighbours_rtt_us(tr->links, slot) / 2 + BROADCAST_TREE_HOP_COST);
     return tr->hops[slot].distance_us + step_us;
 }
 
@@ -152,7 +152,7 @@ static int find_best_parent(const struct broadcast_tree *tr, const struct ulid *
     int best = -1;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         const struct broadcast_tree_hop *h = &tr->hops[i];
-        if (!neighbours_has(tr->links, i) || !ulid_equal(&h->root, root) || h->round != round ||
+        if (!neighbours_is_used(tr->links, i) || !ulid_equal(&h->root, root) || h->round != round ||
             h->distance_us >= below || h->child)
             continue;
         if (best < 0 || distance_via(tr, i) < distance_via(tr, best))
@@ -169,12 +169,12 @@ static void begin_round(struct broadcast_tree *tr, struct turn *t)
     if (tr->root_rounds++ > 0 && should_search && find_better_root(tr->core, t, &tr->heir))
         tr->core->counts.tree_heirs++;
     /* The incarnation in the high bits keeps the round above those of earlier runs. */
-    uint64_t least = state_incarnation(t->state) << 32;
-    tr->round = (tr->round > least ? tr->round : least) + 1;
+    uint64_t min_round = state_incarnation(t->state) << 32;
+    tr->round = (tr->round > min_round ? tr->round : min_round) + 1;
     tr->distance_us = tr->advertised_us = 0;
     tr->parent = -1;
     tr->round_us = t->now_us;
-    tr->choose_us = KITH_NEVER;
+    tr->parent_deadline_us = KITH_NEVER;
     tr->beacon_us = t->now_us + BROADCAST_TREE_ROUND;
     publish_beacon(tr, t);
 }
@@ -196,17 +196,17 @@ static void set_parent(struct broadcast_tree *tr, int slot)
 }
 
 /* The parent is gone or has lost its path. Switches to a neighbour that is nearer to the root than this peer has
- * advertised in this round. If there is none, advertises BROADCAST_TREE_FAR, because the descendants may have other
+ * advertised in this round. If there is none, advertises BROADCAST_TREE_NO_PATH, because the descendants may have other
  * paths, and exchanges payloads with any neighbour that appears to have a path. */
-static void lose_parent(struct broadcast_tree *tr, struct turn *t)
+static void replace_lost_parent(struct broadcast_tree *tr, struct turn *t)
 {
     tr->parent = -1;
     int other = find_best_parent(tr, &tr->root, tr->round, tr->advertised_us);
     if (other >= 0) {
         set_parent(tr, other);
     } else {
-        tr->parent = find_best_parent(tr, &tr->root, tr->round, BROADCAST_TREE_FAR);
-        tr->distance_us = BROADCAST_TREE_FAR;
+        tr->parent = find_best_parent(tr, &tr->root, tr->round, BROADCAST_TREE_NO_PATH);
+        tr->distance_us = BROADCAST_TREE_NO_PATH;
         tr->core->counts.tree_cuts++;
     }
     publish_beacon(tr, t);
@@ -215,7 +215,7 @@ static void lose_parent(struct broadcast_tree *tr, struct turn *t)
 static void adopt_round(struct broadcast_tree *tr, struct turn *t, const struct ulid *root,
                         uint64_t round)
 {
-    int slot = find_best_parent(tr, root, round, BROADCAST_TREE_FAR);
+    int slot = find_best_parent(tr, root, round, BROADCAST_TREE_NO_PATH);
     if (slot < 0)
         return;
     tr->root = *root;
@@ -223,9 +223,9 @@ static void adopt_round(struct broadcast_tree *tr, struct turn *t, const struct 
     tr->heir = tr->hops[slot].heir;
     tr->round = round;
     tr->round_us = t->now_us;
-    tr->choose_us = KITH_NEVER;
+    tr->parent_deadline_us = KITH_NEVER;
     tr->root_rounds = 0;
-    tr->advertised_us = BROADCAST_TREE_FAR;
+    tr->advertised_us = BROADCAST_TREE_NO_PATH;
     if (ulid_equal(&tr->heir, &tr->core->self)) {
         become_root(tr, t, /* inherited= */ true);
         return;
@@ -244,7 +244,7 @@ static uint64_t newest_round(const struct broadcast_tree *tr)
 {
     uint64_t round = tr->round;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (neighbours_has(tr->links, i) && ulid_equal(&tr->hops[i].root, &tr->root) &&
+        if (neighbours_is_used(tr->links, i) && ulid_equal(&tr->hops[i].root, &tr->root) &&
             tr->hops[i].round > round)
             round = tr->hops[i].round;
     }
@@ -254,8 +254,8 @@ static uint64_t newest_round(const struct broadcast_tree *tr)
 static bool is_root_lost(const struct broadcast_tree *tr, const struct turn *t)
 {
     return ulid_is_zero(&tr->root) ||
-           t->now_us - tr->round_us >= BROADCAST_TREE_LOST + tr->core->allowance_us ||
-           (!core_alive(tr->core, &tr->root) && !ulid_equal(&tr->root, &tr->core->self));
+           t->now_us - tr->round_us >= BROADCAST_TREE_LOST + tr->core->extra_timeout_us ||
+           (!core_is_alive(tr->core, &tr->root) && !ulid_equal(&tr->root, &tr->core->self));
 }
 
 /* Within the current round, adopts the path through this neighbour if it is shorter. */
@@ -264,7 +264,7 @@ static void try_shorter_path(struct broadcast_tree *tr, struct turn *t, int slot
     uint64_t before = tr->distance_us;
     if (tr->hops[slot].distance_us >= tr->advertised_us)
         return;
-    if (slot == tr->parent && before < BROADCAST_TREE_FAR)
+    if (slot == tr->parent && before < BROADCAST_TREE_NO_PATH)
         tr->distance_us = distance_via(tr, slot) < before ? distance_via(tr, slot) : before;
     else if (SHORTER(distance_via(tr, slot), before))
         set_parent(tr, slot);
@@ -282,7 +282,7 @@ static uint64_t incarnation_of(uint64_t round)
 static bool is_superseded(const struct broadcast_tree *tr, const struct beacon *b)
 {
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (neighbours_has(tr->links, i) && ulid_equal(&tr->hops[i].root, &b->root) &&
+        if (neighbours_is_used(tr->links, i) && ulid_equal(&tr->hops[i].root, &b->root) &&
             incarnation_of(tr->hops[i].round) > incarnation_of(b->round))
             return true;
     }
@@ -296,7 +296,7 @@ static bool is_plausible(const struct broadcast_tree *tr, const struct beacon *b
 {
     const struct member *m = members_get(tr->core->members, &b->root);
     uint64_t incarnation = incarnation_of(b->round);
-    return !ulid_equal(&b->root, &tr->core->self) && core_alive(tr->core, &b->root) &&
+    return !ulid_equal(&b->root, &tr->core->self) && core_is_alive(tr->core, &b->root) &&
            incarnation >= m->incarnation && incarnation <= m->incarnation + INCARNATIONS_AHEAD &&
            !is_superseded(tr, b);
 }
@@ -317,10 +317,10 @@ static void handle_beacon(struct broadcast_tree *tr, struct turn *t, int slot,
         if (is_root_lost(tr, t) || outranks_root(tr, b))
             adopt_round(tr, t, &b->root, b->round);
     } else if (b->round > tr->round) {
-        if (slot == tr->parent || tr->distance_us == BROADCAST_TREE_FAR)
+        if (slot == tr->parent || tr->distance_us == BROADCAST_TREE_NO_PATH)
             adopt_round(tr, t, &b->root, b->round);
-        else if (tr->choose_us == KITH_NEVER)
-            tr->choose_us = t->now_us + PARENT_GRACE + tr->core->allowance_us / 4;
+        else if (tr->parent_deadline_us == KITH_NEVER)
+            tr->parent_deadline_us = t->now_us + PARENT_GRACE + tr->core->extra_timeout_us / 4;
     } else if (b->round == tr->round) {
         try_shorter_path(tr, t, slot);
     }
@@ -343,7 +343,7 @@ bool broadcast_tree_receive(struct broadcast_tree *tr, struct turn *t, const str
                            err.field, err.why);
         return true;
     }
-    bool possible = b.distance_us <= DISTANCE_MAX || b.distance_us == BROADCAST_TREE_FAR;
+    bool possible = b.distance_us <= DISTANCE_MAX || b.distance_us == BROADCAST_TREE_NO_PATH;
     if (slot < 0 || !possible || tr->beacon_us == KITH_NEVER)
         return true;
     struct broadcast_tree_hop *h = &tr->hops[slot];
@@ -353,8 +353,8 @@ bool broadcast_tree_receive(struct broadcast_tree *tr, struct turn *t, const str
     h->term = b.term;
     h->round = b.round;
     h->distance_us = b.distance_us;
-    if (slot == tr->parent && (h->child || h->distance_us == BROADCAST_TREE_FAR))
-        lose_parent(tr, t);
+    if (slot == tr->parent && (h->child || h->distance_us == BROADCAST_TREE_NO_PATH))
+        replace_lost_parent(tr, t);
     else
         handle_beacon(tr, t, slot, &b);
     return true;
@@ -362,14 +362,14 @@ bool broadcast_tree_receive(struct broadcast_tree *tr, struct turn *t, const str
 
 /* ---- links ---- */
 
-void broadcast_tree_link_down(struct broadcast_tree *tr, struct turn *t, int slot)
+void broadcast_tree_on_link_down(struct broadcast_tree *tr, struct turn *t, int slot)
 {
     tr->hops[slot] = (struct broadcast_tree_hop){0};
     if (slot == tr->parent)
-        lose_parent(tr, t);
+        replace_lost_parent(tr, t);
 }
 
-void broadcast_tree_link_up(struct broadcast_tree *tr, struct turn *t, int slot)
+void broadcast_tree_on_link_up(struct broadcast_tree *tr, struct turn *t, int slot)
 {
     tr->hops[slot] = (struct broadcast_tree_hop){0};
     if (!ulid_is_zero(&tr->root))
@@ -382,18 +382,18 @@ static bool has_lowest_id(const struct broadcast_tree *tr)
 {
     const struct member *m = members_first(tr->core->members);
     for (; m && ulid_compare(&m->id, &tr->core->self) < 0; m = members_next(tr->core->members, m)) {
-        if (core_alive(tr->core, &m->id))
+        if (core_is_alive(tr->core, &m->id))
             return false;
     }
     return true;
 }
 
-void broadcast_tree_time(struct broadcast_tree *tr, struct turn *t)
+void broadcast_tree_on_time(struct broadcast_tree *tr, struct turn *t)
 {
-    if (t->now_us >= tr->choose_us) {
+    if (t->now_us >= tr->parent_deadline_us) {
         /* Clear the timer here, because adopt_round() does nothing if the neighbour with the new round has lost its
          * path since. */
-        tr->choose_us = KITH_NEVER;
+        tr->parent_deadline_us = KITH_NEVER;
         adopt_round(tr, t, &tr->root, newest_round(tr));
     }
     if (t->now_us >= tr->publish_us)
@@ -409,5 +409,5 @@ void broadcast_tree_time(struct broadcast_tree *tr, struct turn *t)
 
 kith_time broadcast_tree_deadline(const struct broadcast_tree *tr)
 {
-    return kith_time_min(kith_time_min(tr->choose_us, tr->publish_us), tr->beacon_us);
+    return kith_time_min(kith_time_min(tr->parent_deadline_us, tr->publish_us), tr->beacon_us);
 }

@@ -12,14 +12,14 @@
  * (Perkins and Bhagwat, 1994: DSDV; Garcia-Luna-Aceves, 1993). If a new round arrives through another neighbour, the
  * peer waits briefly for its parent, so that a delayed beacon changes nothing.
  *
- * A peer that loses its parent and has no such neighbour reports that (BROADCAST_TREE_FAR) to the peers below it, which
- * may have one. Until the next round it attaches to any neighbour that seems to have a path. That link carries
+ * A peer that loses its parent and has no such neighbour reports that (BROADCAST_TREE_NO_PATH) to the peers below it,
+ * which may have one. Until the next round it attaches to any neighbour that seems to have a path. That link carries
  * payloads, but no distances.
  *
  * At first, and when the root is lost, the root is the live member with the lowest id. A central root gives short
- * paths, so a root searches for a member that is nearer to the others and names it as its heir in a
- * beacon. The heir starts rounds with the next term. Of two roots the one with the higher term wins, and with equal
- * terms the one with the lower id.
+ * paths, so a root searches for a member that is nearer to the others and names it as its heir in a beacon. The heir
+ * starts rounds with the next term. Of two roots the one with the higher term wins, and with equal terms the one with
+ * the lower id.
  *
  * Plumtree (Leitao, Pereira, Rodrigues, 2007) builds the tree from the payloads themselves, but with several origins
  * each prunes links that another needs. Its lazy links and pulls (broadcast.h) deliver wherever the tree is broken.
@@ -32,9 +32,9 @@
 /* The root counts as lost after this long without a new round. Any other root is then accepted. */
 #define BROADCAST_TREE_LOST (16 * KITH_SEC)
 /* The distance of a peer without a path to the root. */
-#define BROADCAST_TREE_FAR UINT64_MAX
+#define BROADCAST_TREE_NO_PATH UINT64_MAX
 /* Cost added to each hop's latency, because under packet loss every hop may need a retransmission. */
-#define BROADCAST_TREE_HOP (10 * KITH_MS)
+#define BROADCAST_TREE_HOP_COST (10 * KITH_MS)
 /* A root searches for a better root in each round. A root that was chosen as heir searches only once in this many
  * rounds, because a new root changes the whole tree. */
 #define BROADCAST_TREE_SEARCH_EVERY 60
@@ -55,13 +55,14 @@ struct broadcast_tree {
     struct ulid heir; /* the root's designated successor, or zero */
     uint32_t term;
     uint64_t round;
-    uint64_t distance_us;   /* BROADCAST_TREE_FAR: no path; `parent` only carries payloads */
+    uint64_t distance_us;   /* BROADCAST_TREE_NO_PATH: no path; `parent` only carries payloads */
     uint64_t advertised_us; /* the smallest distance that was published in this round */
     bool inherited;         /* became the root as the previous root's heir */
     uint32_t root_rounds;   /* consecutive rounds as the root */
     int parent;             /* neighbour slot; -1 for the root, or if there is no parent */
     kith_time round_us;     /* when the current round was adopted */
-    kith_time choose_us;    /* deadline for the parent's beacon of a new round, or KITH_NEVER */
+    kith_time
+        parent_deadline_us; /* deadline for the parent's beacon of a new round, or KITH_NEVER */
     kith_time beacon_us;    /* next round, or next check whether to become the root */
     kith_time publish_us;   /* time of a deferred beacon, or KITH_NEVER */
 };
@@ -72,16 +73,16 @@ void broadcast_tree_start(struct broadcast_tree *tr, struct turn *t);
 void broadcast_tree_stop(struct broadcast_tree *tr);
 
 /* Call when a slot (an index in struct neighbours) loses or gains its neighbour. */
-void broadcast_tree_link_down(struct broadcast_tree *tr, struct turn *t, int slot);
-void broadcast_tree_link_up(struct broadcast_tree *tr, struct turn *t, int slot);
+void broadcast_tree_on_link_down(struct broadcast_tree *tr, struct turn *t, int slot);
+void broadcast_tree_on_link_up(struct broadcast_tree *tr, struct turn *t, int slot);
 
 /* Handles `beacon` and `prune` from the neighbour in this slot. Returns false for other kinds. */
 bool broadcast_tree_receive(struct broadcast_tree *tr, struct turn *t, const struct incoming *in,
                             int slot);
 
-uint32_t broadcast_tree_eager(const struct broadcast_tree *tr); /* bitmask of slots */
+uint32_t broadcast_tree_eager_mask(const struct broadcast_tree *tr); /* bitmask of slots */
 
-void broadcast_tree_time(struct broadcast_tree *tr, struct turn *t);
+void broadcast_tree_on_time(struct broadcast_tree *tr, struct turn *t);
 kith_time broadcast_tree_deadline(const struct broadcast_tree *tr);
 
 #endif

@@ -6,8 +6,8 @@ void cast_queue_clear(struct cast_queue *q)
     q->count = 0;
 }
 
-static void send_several(const struct cast_queue *q, const struct neighbours *links, struct turn *t,
-                         int slot)
+static void send_batch(const struct cast_queue *q, const struct neighbours *links, struct turn *t,
+                       int slot)
 {
     struct bytes payloads[CASTS_PAYLOADS_MAX_ITEMS];
     const uint8_t *at = q->payloads.data;
@@ -27,7 +27,7 @@ void cast_queue_send(struct cast_queue *q, const struct neighbours *links, struc
     if (q->count == 1)
         neighbours_send(links, t, slot, WIRE_CAST, buf_bytes(&q->payloads));
     else if (q->count > 1)
-        send_several(q, links, t, slot);
+        send_batch(q, links, t, slot);
     cast_queue_clear(q);
 }
 

@@ -49,8 +49,8 @@ void missing_record_lag(struct missing *m, kith_time lag_us, kith_time now_us)
         m->lag_until_us = now_us + 2 * m->lag_us;
 }
 
-static void wait_for_the_tree(const struct missing *m, const struct core *core,
-                              struct missing_cast *item)
+static void defer_pull_for_lag(const struct missing *m, const struct core *core,
+                               struct missing_cast *item)
 {
     kith_time until_us = kith_time_min(item->since_us + 2 * m->lag_us, m->lag_until_us);
     kith_time cpu_until_us = item->since_us + PULL_LAGS * core->lag_us;
@@ -61,7 +61,7 @@ static void wait_for_the_tree(const struct missing *m, const struct core *core,
         item->due_us = until_us;
 }
 
-static void wait_for_budget(struct missing *m, struct missing_cast *item, kith_time now_us)
+static void defer_pull_for_budget(struct missing *m, struct missing_cast *item, kith_time now_us)
 {
     static const struct token_rate rate = {MISSING_SURGE_PULLS, MISSING_SURGE_BURST};
 
@@ -79,7 +79,7 @@ static int choose_source(const struct neighbours *links, struct missing_cast *it
     if ((item->announced & ~item->requested) == 0)
         item->requested = 0;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if ((item->announced & ~item->requested & 1u << i) && neighbours_has(links, i) &&
+        if ((item->announced & ~item->requested & 1u << i) && neighbours_is_used(links, i) &&
             (best < 0 || neighbours_rtt_us(links, i) < neighbours_rtt_us(links, best)))
             best = i;
     }
@@ -105,9 +105,9 @@ void missing_pull(struct missing *m, struct core *core, const struct neighbours 
     m->due_us = KITH_NEVER;
     for (uint32_t i = 0; i < m->count;) {
         struct missing_cast *item = &m->items[i];
-        wait_for_the_tree(m, core, item);
+        defer_pull_for_lag(m, core, item);
         if (core_is_surging(core, t->now_us))
-            wait_for_budget(m, item, t->now_us);
+            defer_pull_for_budget(m, item, t->now_us);
         int slot = item->due_us <= t->now_us ? choose_source(links, item) : -1;
         if (t->now_us - item->since_us > MISSING_AGE_MAX ||
             (item->due_us <= t->now_us && (slot < 0 || item->pulls == PULLS_MAX))) {
@@ -132,7 +132,7 @@ void missing_pull(struct missing *m, struct core *core, const struct neighbours 
     }
 }
 
-void missing_link_down(struct missing *m, int slot)
+void missing_on_link_down(struct missing *m, int slot)
 {
     uint32_t others = ~(1u << slot);
 

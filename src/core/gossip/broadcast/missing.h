@@ -6,7 +6,7 @@
  *
  * On overloaded hosts, announcements overtake the payloads that are queued in the tree. Pulling those doubles the load
  * that caused the queue. So while payloads keep arriving late, the first pull waits for twice their lag. During a
- * surge (gossip_surge()) pulls also have a budget, which is enough for what is lost and too small for a backlog.
+ * surge (gossip_begin_surge()) pulls also have a budget, which is enough for what is lost and too small for a backlog.
  */
 #include "core/gossip/broadcast/broadcast.h"
 #include "core/gossip/overlay/neighbours.h"
@@ -46,6 +46,6 @@ void missing_record_lag(struct missing *m, kith_time lag_us, kith_time now_us);
 void missing_pull(struct missing *m, struct core *core, const struct neighbours *links,
                   struct turn *t);
 /* Call when the slot loses its neighbour. */
-void missing_link_down(struct missing *m, int slot);
+void missing_on_link_down(struct missing *m, int slot);
 
 #endif

@@ -21,12 +21,12 @@ struct origins { /* empty when zeroed */
     struct origin *oldest, *latest; /* ends of the LRU list */
 };
 
-void origins_deinit(struct origins *s); /* leaves it empty and reusable */
+void origins_deinit(struct origins *set); /* leaves it empty and reusable */
 
-bool origins_seen(const struct origins *s, const struct cast_id *id);
+bool origins_has_seen(const struct origins *set, const struct cast_id *id);
 /* Whether `id` is unseen and later than the first number received from its origin. An earlier number is not a gap,
  * because it may predate this peer. Nor does it count as seen, because it may have been overtaken. */
-bool origins_is_gap(const struct origins *s, const struct cast_id *id);
-void origins_mark(struct origins *s, const struct cast_id *id);
+bool origins_is_gap(const struct origins *set, const struct cast_id *id);
+void origins_mark_seen(struct origins *set, const struct cast_id *id);
 
 #endif

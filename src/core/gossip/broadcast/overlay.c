@@ -51,9 +51,9 @@ void overlay_free(struct overlay *o)
     mem_free(o);
 }
 
-const struct ulid *overlay_publisher(const struct overlay *o, struct bytes pub_uri)
+const struct ulid *overlay_find_publisher(const struct overlay *o, struct bytes pub_uri)
 {
-    return subs_publisher(o->subs, pub_uri);
+    return subs_find_publisher(o->subs, pub_uri);
 }
 
 /* ---- the view ---- */
@@ -66,13 +66,13 @@ static void apply_link_changes(struct overlay *o, struct turn *t)
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         if (ended & 1u << i) {
             subs_linger(o->subs, &o->links.previous[i], t->now_us + LINGER_LINK);
-            broadcast_tree_link_down(&o->tree, t, i);
-            broadcast_link_down(o->broadcast, i);
+            broadcast_tree_on_link_down(&o->tree, t, i);
+            broadcast_on_link_down(o->broadcast, i);
         }
         if (made & 1u << i) {
             subs_subscribe(o->subs, t, &o->links.slots[i].id);
-            broadcast_tree_link_up(&o->tree, t, i);
-            broadcast_link_up(o->broadcast, t, i);
+            broadcast_tree_on_link_up(&o->tree, t, i);
+            broadcast_on_link_up(o->broadcast, t, i);
         }
     }
 }
@@ -104,7 +104,7 @@ static void subscribe_all(struct overlay *o, struct turn *t)
     for (; m; m = members_next(o->core->members, m)) {
         if (ulid_equal(&m->id, &o->core->self))
             continue;
-        if (core_alive(o->core, &m->id))
+        if (core_is_alive(o->core, &m->id))
             subs_subscribe(o->subs, t, &m->id);
         else
             subs_linger(o->subs, &m->id, t->now_us + OVERLAY_LINGER);
@@ -114,14 +114,14 @@ static void subscribe_all(struct overlay *o, struct turn *t)
 static void subscribe_neighbours(struct overlay *o, struct turn *t)
 {
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (neighbours_has(&o->links, i))
+        if (neighbours_is_used(&o->links, i))
             subs_subscribe(o->subs, t, &o->links.slots[i].id); /* its address may have changed */
     }
 }
 
 static void update_view(struct overlay *o, struct turn *t)
 {
-    size_t alive = members_alive(o->core->members);
+    size_t alive = members_alive_count(o->core->members);
     o->update_at_us = KITH_NEVER;
     if (!o->partial && alive > OVERLAY_FULL_MAX)
         enter_partial_view(o, t);
@@ -139,15 +139,15 @@ static void schedule_view_update(struct overlay *o, kith_time now_us)
     if (o->update_at_us == KITH_NEVER)
         o->stale_us = now_us;
     kith_time at_us = kith_time_min(now_us + VIEW_DEBOUNCE, o->stale_us + VIEW_DELAY_MAX);
-    o->update_at_us = at_us > o->core->settles_us ? at_us : o->core->settles_us;
+    o->update_at_us = at_us > o->core->connect_after_us ? at_us : o->core->connect_after_us;
 }
 
-void overlay_member(struct overlay *o, struct turn *t, const struct ulid *id)
+void overlay_on_member(struct overlay *o, struct turn *t, const struct ulid *id)
 {
     schedule_view_update(o, t->now_us);
     if (!o->partial)
         return;
-    neighbours_member_changed(&o->links, t, id);
+    neighbours_on_member(&o->links, t, id);
     apply_link_changes(o, t);
 }
 
@@ -156,9 +156,9 @@ void overlay_on_frame(struct overlay *o, struct turn *t, const struct ulid *from
     neighbours_mark_seen(&o->links, from, t->now_us);
 }
 
-void overlay_link(struct overlay *o, struct turn *t, const struct event_link *link)
+void overlay_on_link(struct overlay *o, struct turn *t, const struct event_link *link)
 {
-    neighbours_link_changed(&o->links, t, link);
+    neighbours_on_link(&o->links, t, link);
 }
 
 /* ---- frames ---- */
@@ -201,7 +201,7 @@ static bool merge_record(struct overlay *o, struct turn *t, const struct incomin
 static void merge_records(struct overlay *o, struct turn *t, const struct incoming *in,
                           const struct bytes *records, uint32_t n)
 {
-    if (!o->core->member)
+    if (!o->core->is_member)
         return;
     o->core->pushed = true;
     for (uint32_t i = 0; i < n; i++)
@@ -240,7 +240,8 @@ static void handle_rows(struct overlay *o, struct turn *t, const struct incoming
 static void adopt_partial_view(struct overlay *o, struct turn *t, enum wire_kind kind)
 {
     bool sender_is_partial = kind == WIRE_LINK_ASK || kind == WIRE_BEACON || kind == WIRE_HAVE;
-    if (sender_is_partial && !o->partial && members_alive(o->core->members) > OVERLAY_FULL_AGAIN)
+    if (sender_is_partial && !o->partial &&
+        members_alive_count(o->core->members) > OVERLAY_FULL_AGAIN)
         enter_partial_view(o, t);
 }
 
@@ -248,12 +249,12 @@ static bool handle_broadcast(struct overlay *o, struct turn *t, const struct inc
 {
     struct arena mem = {0};
     struct cast cast;
-    bool known = broadcast_receive(o->broadcast, t, in, &mem, &cast), good = true;
+    bool handled = broadcast_receive(o->broadcast, t, in, &mem, &cast), verified = true;
     for (uint32_t i = 0; i < cast.records_n; i++)
-        good = merge_record(o, t, in, cast.records[i]) && good;
-    broadcast_forward(o->broadcast, t, good);
+        verified = merge_record(o, t, in, cast.records[i]) && verified;
+    broadcast_forward(o->broadcast, t, verified);
     arena_deinit(&mem);
-    return known;
+    return handled;
 }
 
 static void handle_casts(struct overlay *o, struct turn *t, const struct incoming *in)
@@ -288,20 +289,21 @@ bool overlay_receive(struct overlay *o, struct turn *t, const struct incoming *i
         return true;
     }
     adopt_partial_view(o, t, kind);
-    o->links.in_use = broadcast_tree_eager(&o->tree);
+    o->links.eager_mask = broadcast_tree_eager_mask(&o->tree);
     if (kind == WIRE_CASTS)
         handle_casts(o, t, in);
-    bool known = kind == WIRE_CASTS || neighbours_receive(&o->links, t, in) ||
-                 broadcast_tree_receive(&o->tree, t, in, neighbours_slot(&o->links, &in->who.id)) ||
-                 handle_broadcast(o, t, in);
+    bool handled =
+        kind == WIRE_CASTS || neighbours_receive(&o->links, t, in) ||
+        broadcast_tree_receive(&o->tree, t, in, neighbours_find_slot(&o->links, &in->who.id)) ||
+        handle_broadcast(o, t, in);
     check_new_round(o, t);
     apply_link_changes(o, t);
-    return known;
+    return handled;
 }
 
-void overlay_changed(struct overlay *o, struct turn *t, const struct row *row, bool member_changed)
+void overlay_on_row(struct overlay *o, struct turn *t, const struct row *row, bool member_changed)
 {
-    relay_changed(o->relay, t, row, member_changed, o->partial);
+    relay_on_row(o->relay, t, row, member_changed, o->partial);
 }
 
 void overlay_broadcast(struct overlay *o, struct turn *t, struct bytes rows_payload)
@@ -309,14 +311,14 @@ void overlay_broadcast(struct overlay *o, struct turn *t, struct bytes rows_payl
     relay_broadcast(o->relay, t, rows_payload, o->partial);
 }
 
-struct broadcast *overlay_broadcasts(struct overlay *o)
+struct broadcast *overlay_get_broadcaster(struct overlay *o)
 {
     return o->broadcast;
 }
 
 /* ---- for other parts ---- */
 
-bool overlay_is_full(const struct overlay *o)
+bool overlay_has_full_view(const struct overlay *o)
 {
     return !o->partial;
 }
@@ -326,7 +328,7 @@ static size_t list_live_members(const struct overlay *o, struct ulid *ret, size_
     size_t n = 0;
     const struct member *m = members_first(o->core->members);
     for (; m && n < max; m = members_next(o->core->members, m)) {
-        if (core_alive(o->core, &m->id) && !ulid_equal(&m->id, &o->core->self))
+        if (core_is_alive(o->core, &m->id) && !ulid_equal(&m->id, &o->core->self))
             ret[n++] = m->id;
     }
     return n;
@@ -336,28 +338,28 @@ static size_t list_neighbours(const struct overlay *o, uint32_t slots, struct ul
 {
     size_t n = 0;
     for (int i = 0; i < NEIGHBOURS_MAX && n < max; i++) {
-        if ((slots & 1u << i) && neighbours_has(&o->links, i))
+        if ((slots & 1u << i) && neighbours_is_used(&o->links, i))
             ret[n++] = o->links.slots[i].id;
     }
     return n;
 }
 
-size_t overlay_eager(const struct overlay *o, struct ulid *ret, size_t max)
+size_t overlay_list_eager(const struct overlay *o, struct ulid *ret, size_t max)
 {
-    return o->partial ? list_neighbours(o, broadcast_tree_eager(&o->tree), ret, max)
+    return o->partial ? list_neighbours(o, broadcast_tree_eager_mask(&o->tree), ret, max)
                       : list_live_members(o, ret, max);
 }
 
 bool overlay_is_neighbour(const struct overlay *o, const struct ulid *id)
 {
-    return o->partial && neighbours_slot(&o->links, id) >= 0;
+    return o->partial && neighbours_find_slot(&o->links, id) >= 0;
 }
 
 bool overlay_send(struct overlay *o, struct turn *t, const struct ulid *id, enum wire_kind kind,
                   struct bytes payload)
 {
     bool member = frame_kind((uint32_t)kind)->lane == WIRE_LANE_MEMBER;
-    struct bytes uri = core_uri(o->core, id, member ? ADDR_ROLE_PROBE : ADDR_ROLE_BULK);
+    struct bytes uri = core_member_uri(o->core, id, member ? ADDR_ROLE_PROBE : ADDR_ROLE_BULK);
     if (uri.len == 0)
         return false;
     post_send(t->post, t->out, uri, kind, payload, /* correlation= */ 0);
@@ -367,7 +369,7 @@ bool overlay_send(struct overlay *o, struct turn *t, const struct ulid *id, enum
 bool overlay_send_secondary(struct overlay *o, struct turn *t, const struct ulid *id,
                             enum wire_kind kind, struct bytes payload)
 {
-    int slot = o->partial ? neighbours_slot(&o->links, id) : -1;
+    int slot = o->partial ? neighbours_find_slot(&o->links, id) : -1;
     if (slot < 0)
         return overlay_send(o, t, id, kind, payload);
     neighbours_send_reverse(&o->links, t, slot, kind, payload);
@@ -381,20 +383,20 @@ void overlay_set_muted(struct overlay *o, bool muted)
 
 /* ---- time ---- */
 
-void overlay_time(struct overlay *o, struct turn *t)
+void overlay_on_time(struct overlay *o, struct turn *t)
 {
     if (t->now_us >= o->update_at_us)
         update_view(o, t);
-    relay_time(o->relay, t, o->partial);
-    o->links.in_use = broadcast_tree_eager(&o->tree);
-    neighbours_time(&o->links, t);
+    relay_on_time(o->relay, t, o->partial);
+    o->links.eager_mask = broadcast_tree_eager_mask(&o->tree);
+    neighbours_on_time(&o->links, t);
     apply_link_changes(o, t);
     if (o->partial) {
-        broadcast_tree_time(&o->tree, t);
+        broadcast_tree_on_time(&o->tree, t);
         check_new_round(o, t);
-        broadcast_time(o->broadcast, t);
+        broadcast_on_time(o->broadcast, t);
     }
-    subs_time(o->subs, t);
+    subs_on_time(o->subs, t);
 }
 
 kith_time overlay_deadline(const struct overlay *o)

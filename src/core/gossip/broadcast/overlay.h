@@ -36,29 +36,29 @@ struct overlay *overlay_new(struct core *core, struct detect *detect);
 void overlay_free(struct overlay *o);
 
 /* A member's row or state changed. */
-void overlay_member(struct overlay *o, struct turn *t, const struct ulid *id);
+void overlay_on_member(struct overlay *o, struct turn *t, const struct ulid *id);
 /* The member that owns this PUB address, or NULL if this peer is not subscribed to it. */
-const struct ulid *overlay_publisher(const struct overlay *o, struct bytes pub_uri);
+const struct ulid *overlay_find_publisher(const struct overlay *o, struct bytes pub_uri);
 
 /* Call for each authenticated frame from a member. */
 void overlay_on_frame(struct overlay *o, struct turn *t, const struct ulid *from);
-void overlay_link(struct overlay *o, struct turn *t, const struct event_link *link);
+void overlay_on_link(struct overlay *o, struct turn *t, const struct event_link *link);
 /* Handles `rows` and the messages of proto/overlay.toml. Returns false for other kinds. */
 bool overlay_receive(struct overlay *o, struct turn *t, const struct incoming *in);
 /* Call for each changed row. Relays the row to peers that may not have it. `member_changed`: the row changed a
  * member. */
-void overlay_changed(struct overlay *o, struct turn *t, const struct row *row, bool member_changed);
+void overlay_on_row(struct overlay *o, struct turn *t, const struct row *row, bool member_changed);
 void overlay_broadcast(struct overlay *o, struct turn *t, struct bytes rows_payload);
-struct broadcast *overlay_broadcasts(struct overlay *o); /* borrowed */
+struct broadcast *overlay_get_broadcaster(struct overlay *o); /* borrowed */
 
 /* ---- for parts that send their own messages over the overlay's links ---- */
 
 /* Whether the view is full: every live member subscribes to this peer's PUB, so no relaying is needed. */
-bool overlay_is_full(const struct overlay *o);
+bool overlay_has_full_view(const struct overlay *o);
 /* Lists up to `max` eager neighbours (the tree's links), and returns their number. A message that each peer forwards
  * to all its eager neighbours except the sender reaches every peer once. In full view, lists all other live members,
  * and receivers must not forward. */
-size_t overlay_eager(const struct overlay *o, struct ulid *ret, size_t max);
+size_t overlay_list_eager(const struct overlay *o, struct ulid *ret, size_t max);
 /* Whether the member is a neighbour in partial view, so that a connection to it is already open. */
 bool overlay_is_neighbour(const struct overlay *o, const struct ulid *id);
 /* Sends to one member, on the lane of the message kind. Neighbours already have an open connection. Returns false if
@@ -73,7 +73,7 @@ bool overlay_send_secondary(struct overlay *o, struct turn *t, const struct ulid
 /* Suppresses publishing while this peer receives nothing from others. */
 void overlay_set_muted(struct overlay *o, bool muted);
 
-void overlay_time(struct overlay *o, struct turn *t);
+void overlay_on_time(struct overlay *o, struct turn *t);
 kith_time overlay_deadline(const struct overlay *o);
 
 #endif

@@ -11,7 +11,7 @@
 #define RELAY_NEWS_MAX 64
 /* Min interval between relayed membership frames. Without batching, a mass failure would cause a frame per host, and
  * on a lossy connection each frame can block those behind it. */
-#define RELAY_GATHER (100 * KITH_MS)
+#define RELAY_BATCH_DELAY (100 * KITH_MS)
 /* Verdicts also go over this many random probe connections. More paths bypass packet loss, but each extra frame may
  * itself be lost, and then blocks probes and failure reports. */
 #define PROBE_FANOUT 10
@@ -22,7 +22,7 @@
  * neighbours opened. Under packet loss they are used round robin, to limit head-of-line blocking. */
 enum verdict_path { VIA_PUB, VIA_OUTBOUND, VIA_INBOUND, VIA_COUNT };
 /* Batching delay for rows sent to newcomers. */
-#define NEWCOMER_GATHER (30 * KITH_MS)
+#define NEWCOMER_BATCH_DELAY (30 * KITH_MS)
 /* A batch of concatenated records. */
 struct record_batch {
     struct buf records;
@@ -59,10 +59,10 @@ struct relay *relay_new(struct core *core, const struct neighbours *links, struc
     return r;
 }
 
-static void record_batch_deinit(struct record_batch *p)
+static void record_batch_deinit(struct record_batch *b)
 {
-    buf_deinit(&p->records);
-    mem_free(p->len);
+    buf_deinit(&b->records);
+    mem_free(b->len);
 }
 
 void relay_free(struct relay *r)
@@ -79,31 +79,31 @@ static bool is_membership_table(enum table_id table)
     return table_feeds(table, FEEDS_MEMBERSHIP);
 }
 
-static void record_batch_add(struct record_batch *p, struct bytes record, uint32_t max)
+static void record_batch_add(struct record_batch *b, struct bytes record, uint32_t max)
 {
-    if (p->n >= max || p->records.len + record.len > RELAY_MAX_BYTES)
+    if (b->n >= max || b->records.len + record.len > RELAY_MAX_BYTES)
         return;
-    if (p->n == p->capacity) {
-        p->capacity = p->capacity ? 2 * p->capacity : 16;
-        p->len = mem_grow(p->len, p->capacity, sizeof(*p->len));
+    if (b->n == b->capacity) {
+        b->capacity = b->capacity ? 2 * b->capacity : 16;
+        b->len = mem_grow(b->len, b->capacity, sizeof(*b->len));
     }
-    buf_append(&p->records, record.data, record.len);
-    p->len[p->n++] = (uint32_t)record.len;
+    buf_append(&b->records, record.data, record.len);
+    b->len[b->n++] = (uint32_t)record.len;
 }
 
 /* Moves the records into `mem`, and empties the batch. */
-static struct rows record_batch_drain(struct record_batch *p, struct arena *mem)
+static struct rows record_batch_drain(struct record_batch *b, struct arena *mem)
 {
-    struct bytes all = arena_bytes(mem, buf_bytes(&p->records));
-    struct bytes *records = arena_array(mem, p->n, sizeof(*records));
-    struct rows rows = {.records = records, .records_n = p->n};
+    struct bytes all = arena_bytes(mem, buf_bytes(&b->records));
+    struct bytes *records = arena_array(mem, b->n, sizeof(*records));
+    struct rows rows = {.records = records, .records_n = b->n};
     const uint8_t *at = all.data;
-    for (uint32_t i = 0; i < p->n; i++) {
-        records[i] = bytes_of(at, p->len[i]);
-        at += p->len[i];
+    for (uint32_t i = 0; i < b->n; i++) {
+        records[i] = bytes_of(at, b->len[i]);
+        at += b->len[i];
     }
-    buf_reset(&p->records);
-    p->n = 0;
+    buf_reset(&b->records);
+    b->n = 0;
     return rows;
 }
 
@@ -117,15 +117,15 @@ static bool must_relay(const struct relay *r, const struct turn *t, bool partial
 static void queue_for_newcomers(struct relay *r, struct turn *t, const struct row *row)
 {
     bool own = ulid_equal(&row->origin, &r->core->self);
-    bool to_seed = t->now_us < r->core->settles_us && !own && !r->core->from_seed;
-    if (!to_seed && !newcomers_any(&r->core->newcomers, t->now_us))
+    bool to_seed = t->now_us < r->core->connect_after_us && !own && !r->core->from_seed;
+    if (!to_seed && !newcomers_has_any(&r->core->newcomers, t->now_us))
         return;
     record_batch_add(&r->for_newcomers, row->record, RELAY_MAX);
-    r->newcomers_at_us = kith_time_min(r->newcomers_at_us, t->now_us + NEWCOMER_GATHER);
+    r->newcomers_at_us = kith_time_min(r->newcomers_at_us, t->now_us + NEWCOMER_BATCH_DELAY);
 }
 
-void relay_changed(struct relay *r, struct turn *t, const struct row *row, bool member_changed,
-                   bool partial)
+void relay_on_row(struct relay *r, struct turn *t, const struct row *row, bool member_changed,
+                  bool partial)
 {
     if (is_membership_table(row->table))
         queue_for_newcomers(r, t, row);
@@ -165,7 +165,7 @@ static void send_to_neighbours(const struct relay *r, struct turn *t, enum verdi
                                struct bytes news)
 {
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (!neighbours_has(r->links, i))
+        if (!neighbours_is_used(r->links, i))
             continue;
         if (path == VIA_OUTBOUND)
             neighbours_send(r->links, t, i, WIRE_NEWS, news);
@@ -175,9 +175,10 @@ static void send_to_neighbours(const struct relay *r, struct turn *t, enum verdi
 }
 
 /* Publishes to all neighbours. Verdicts also go over probe connections. */
-static void publish_news(struct relay *r, struct turn *t, const struct rows *rows, bool partial)
+static void publish_membership(struct relay *r, struct turn *t, const struct rows *rows,
+                               bool partial)
 {
-    bool rotate = partial && core_sees_loss(r->core);
+    bool rotate = partial && core_has_packet_loss(r->core);
     enum verdict_path path = rotate ? (enum verdict_path)(r->rotation++ % VIA_COUNT) : VIA_PUB;
     struct arena mem = {0};
     struct bytes *others = arena_array(&mem, rows->records_n, sizeof(*others));
@@ -220,7 +221,7 @@ static void broadcast_partial(struct relay *r, struct turn *t, const struct rows
             rest[rest_n++] = all->records[i];
     }
     if (news.records_n > 0)
-        publish_news(r, t, &news, /* partial= */ true);
+        publish_membership(r, t, &news, /* partial= */ true);
     if (rest_n > 0)
         broadcast_originate(r->broadcast, t, rest, rest_n);
 }
@@ -254,7 +255,7 @@ static void flush_rows(struct relay *r, struct turn *t, bool partial)
     else {
         r->core->counts.broadcasts++;
         if (news.records_n > 0)
-            publish_news(r, t, &news, partial);
+            publish_membership(r, t, &news, partial);
         if (pushed.records_n > 0)
             broadcast_originate(r->broadcast, t, pushed.records, pushed.records_n);
     }
@@ -279,7 +280,7 @@ static void flush_newcomers(struct relay *r, struct turn *t)
     struct buf payload = {0};
     r->newcomers_at_us = KITH_NEVER;
     rows_encode(&payload, &rows);
-    bool settling = t->now_us < r->core->settles_us;
+    bool settling = t->now_us < r->core->connect_after_us;
     struct bytes seed_uri = settling ? buf_bytes(&r->core->seed_uri) : (struct bytes){0};
     if (!r->muted)
         newcomers_send(&r->core->newcomers, t, buf_bytes(&payload), seed_uri);
@@ -291,7 +292,7 @@ static kith_time flush_deadline(const struct relay *r)
 {
     if (r->pushed.n > 0)
         return 0;
-    return r->news.n > 0 ? r->relayed_us + RELAY_GATHER : KITH_NEVER;
+    return r->news.n > 0 ? r->relayed_us + RELAY_BATCH_DELAY : KITH_NEVER;
 }
 
 void relay_linger(struct relay *r, kith_time until_us)
@@ -304,7 +305,7 @@ void relay_set_muted(struct relay *r, bool muted)
     r->muted = muted;
 }
 
-void relay_time(struct relay *r, struct turn *t, bool partial)
+void relay_on_time(struct relay *r, struct turn *t, bool partial)
 {
     if (t->now_us >= r->newcomers_at_us)
         flush_newcomers(r, t);

@@ -24,8 +24,8 @@ void relay_free(struct relay *r);
 
 /* Call for each changed row. `member_changed`: the row changed a member. A verdict (a row that declares a member
  * dead) that changed no member is not urgent. */
-void relay_changed(struct relay *r, struct turn *t, const struct row *row, bool member_changed,
-                   bool partial);
+void relay_on_row(struct relay *r, struct turn *t, const struct row *row, bool member_changed,
+                  bool partial);
 /* Broadcasts this peer's own changes, given as a `rows` payload. */
 void relay_broadcast(struct relay *r, struct turn *t, struct bytes rows_payload, bool partial);
 /* Call on switching to full view. Relaying continues as in partial view until `until_us`, because other peers may
@@ -34,7 +34,7 @@ void relay_linger(struct relay *r, kith_time until_us);
 /* Suppresses all sending while this peer receives nothing from others. */
 void relay_set_muted(struct relay *r, bool muted);
 
-void relay_time(struct relay *r, struct turn *t, bool partial);
+void relay_on_time(struct relay *r, struct turn *t, bool partial);
 kith_time relay_deadline(const struct relay *r);
 
 #endif

@@ -28,33 +28,33 @@ struct clone_check *clone_check_new(void)
     return mem_alloc(sizeof(struct clone_check));
 }
 
-void clone_check_free(struct clone_check *b)
+void clone_check_free(struct clone_check *c)
 {
     struct known *k, *next;
-    TREE_FOREACH_SAFE(k, known_tree, &b->known, next)
+    TREE_FOREACH_SAFE(k, known_tree, &c->known, next)
     {
-        TREE_REMOVE(known_tree, &b->known, k);
+        TREE_REMOVE(known_tree, &c->known, k);
         mem_free(k);
     }
-    mem_free(b);
+    mem_free(c);
 }
 
-static struct known *find_node(const struct clone_check *b, const struct ulid *id)
+static struct known *find_node(const struct clone_check *c, const struct ulid *id)
 {
     struct known key = {.id = *id};
     /* Copy the head, because TREE_FIND takes a non-const tree. */
-    struct known_tree tree = b->known;
+    struct known_tree tree = c->known;
     return TREE_FIND(known_tree, &tree, &key);
 }
 
-bool clone_check_row(struct clone_check *b, const struct ulid *id, uint64_t incarnation,
-                     const struct ulid *boot)
+bool clone_check_on_row(struct clone_check *c, const struct ulid *id, uint64_t incarnation,
+                        const struct ulid *boot)
 {
-    struct known *k = find_node(b, id);
+    struct known *k = find_node(c, id);
     if (!k) {
         k = mem_alloc(sizeof(*k));
         *k = (struct known){.id = *id, .incarnation = incarnation, .boot = *boot};
-        TREE_INSERT(known_tree, &b->known, k);
+        TREE_INSERT(known_tree, &c->known, k);
         return false;
     }
     if (incarnation <= k->incarnation)
@@ -73,8 +73,9 @@ bool clone_check_row(struct clone_check *b, const struct ulid *id, uint64_t inca
     return fresh;
 }
 
-bool clone_check_banned(const struct clone_check *b, const struct ulid *id, const struct ulid *boot)
+bool clone_check_is_banned(const struct clone_check *c, const struct ulid *id,
+                           const struct ulid *boot)
 {
-    const struct known *k = find_node(b, id);
+    const struct known *k = find_node(c, id);
     return k && ulid_equal(&k->banned, boot) && !ulid_is_zero(boot);
 }

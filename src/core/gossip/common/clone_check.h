@@ -12,15 +12,15 @@
 struct clone_check;
 
 struct clone_check *clone_check_new(void);
-void clone_check_free(struct clone_check *b);
+void clone_check_free(struct clone_check *c);
 
 /* Records a member row. `boot` identifies one run of the member's daemon. Returns true if the row reveals a new
  * clone. */
-bool clone_check_row(struct clone_check *b, const struct ulid *id, uint64_t incarnation,
-                     const struct ulid *boot);
+bool clone_check_on_row(struct clone_check *c, const struct ulid *id, uint64_t incarnation,
+                        const struct ulid *boot);
 
 /* Whether this boot of the node is a detected clone. */
-bool clone_check_banned(const struct clone_check *b, const struct ulid *id,
-                        const struct ulid *boot);
+bool clone_check_is_banned(const struct clone_check *c, const struct ulid *id,
+                           const struct ulid *boot);
 
 #endif

@@ -35,43 +35,43 @@ struct coordinates {
 
 struct coordinates *coordinates_new(const struct ulid *self)
 {
-    struct coordinates *a = mem_alloc(sizeof(*a));
-    a->self = self;
-    a->row_at_us = KITH_NEVER;
-    a->row_gap_us = COORDINATES_ROW_FIRST;
-    vivaldi_init(&a->coord);
-    return a;
+    struct coordinates *c = mem_alloc(sizeof(*c));
+    c->self = self;
+    c->row_at_us = KITH_NEVER;
+    c->row_gap_us = COORDINATES_ROW_FIRST;
+    vivaldi_init(&c->coord);
+    return c;
 }
 
-static void remove_neighbour(struct coordinates *a, struct neighbour *n)
+static void remove_neighbour(struct coordinates *c, struct neighbour *n)
 {
-    TREE_REMOVE(neighbour_tree, &a->neighbours, n);
+    TREE_REMOVE(neighbour_tree, &c->neighbours, n);
     mem_free(n);
 }
 
-void coordinates_free(struct coordinates *a)
+void coordinates_free(struct coordinates *c)
 {
     struct neighbour *n, *next;
-    TREE_FOREACH_SAFE(n, neighbour_tree, &a->neighbours, next)
-    remove_neighbour(a, n);
-    mem_free(a);
+    TREE_FOREACH_SAFE(n, neighbour_tree, &c->neighbours, next)
+    remove_neighbour(c, n);
+    mem_free(c);
 }
 
-static struct neighbour *find_neighbour(const struct coordinates *a, const struct ulid *id)
+static struct neighbour *find_neighbour(const struct coordinates *c, const struct ulid *id)
 {
     struct neighbour key = {.id = *id};
-    struct neighbour_tree tree = a->neighbours;
+    struct neighbour_tree tree = c->neighbours;
     return TREE_FIND(neighbour_tree, &tree, &key);
 }
 
-static struct neighbour *touch_neighbour(struct coordinates *a, const struct turn *t,
+static struct neighbour *touch_neighbour(struct coordinates *c, const struct turn *t,
                                          const struct ulid *id)
 {
-    struct neighbour *n = find_neighbour(a, id);
+    struct neighbour *n = find_neighbour(c, id);
     if (!n) {
         n = mem_alloc(sizeof(*n));
         n->id = *id;
-        TREE_INSERT(neighbour_tree, &a->neighbours, n);
+        TREE_INSERT(neighbour_tree, &c->neighbours, n);
     }
     n->seen_us = t->now_us;
     return n;
@@ -91,104 +91,104 @@ static kith_time median_rtt_us(const struct neighbour *n)
     return count > 0 ? sorted_us[(count - 1) / 2] : 0;
 }
 
-static void update_position(struct coordinates *a, struct turn *t, const struct coord *remote,
+static void update_position(struct coordinates *c, struct turn *t, const struct coord *remote,
                             kith_time rtt_us)
 {
-    vivaldi_update(&a->coord, remote, rtt_us, t->rng);
-    a->typical_us += (rtt_us - a->typical_us) / (a->measured < COORDINATES_SETTLED ? 2 : 16);
-    a->measured++;
+    vivaldi_update(&c->coord, remote, rtt_us, t->rng);
+    c->typical_us += (rtt_us - c->typical_us) / (c->measured < COORDINATES_SETTLED ? 2 : 16);
+    c->measured++;
 }
 
-void coordinates_fill_probe(struct coordinates *a, struct turn *t, const struct ulid *to,
+void coordinates_fill_probe(struct coordinates *c, struct turn *t, const struct ulid *to,
                             struct probe *p)
 {
-    struct neighbour *n = touch_neighbour(a, t, to);
+    struct neighbour *n = touch_neighbour(c, t, to);
     if (n->probes++ >= COORDINATES_EAGER && n->probes % COORDINATES_EVERY != 0)
         return;
-    p->coord = vivaldi_to_coord(&a->coord);
+    p->coord = vivaldi_to_coord(&c->coord);
     p->rtt_us = (uint64_t)median_rtt_us(n);
 }
 
-void coordinates_on_ack(struct coordinates *a, struct turn *t, const struct ulid *from,
+void coordinates_on_ack(struct coordinates *c, struct turn *t, const struct ulid *from,
                         const struct probe_ack *ack, kith_time rtt_us)
 {
-    struct neighbour *n = touch_neighbour(a, t, from);
+    struct neighbour *n = touch_neighbour(c, t, from);
     n->samples_us[n->samples_n++ % COORDINATES_SAMPLES] = rtt_us;
     if (!vivaldi_is_known(&ack->coord))
         return;
     n->coord = ack->coord;
-    update_position(a, t, &n->coord, median_rtt_us(n));
+    update_position(c, t, &n->coord, median_rtt_us(n));
 }
 
-void coordinates_on_probe(struct coordinates *a, struct turn *t, const struct ulid *from,
+void coordinates_on_probe(struct coordinates *c, struct turn *t, const struct ulid *from,
                           const struct probe *p, struct probe_ack *ack)
 {
     if (!vivaldi_is_known(&p->coord) || ulid_is_zero(from))
         return;
-    struct neighbour *n = touch_neighbour(a, t, from);
+    struct neighbour *n = touch_neighbour(c, t, from);
     n->coord = p->coord;
     if (p->rtt_us > 0 && p->rtt_us <= VIVALDI_RTT_MAX)
-        update_position(a, t, &n->coord, (kith_time)p->rtt_us);
-    ack->coord = vivaldi_to_coord(&a->coord);
+        update_position(c, t, &n->coord, (kith_time)p->rtt_us);
+    ack->coord = vivaldi_to_coord(&c->coord);
 }
 
-static bool has_moved_enough(const struct coordinates *a, const struct coord *now)
+static bool has_moved_enough(const struct coordinates *c, const struct coord *current)
 {
-    if (!vivaldi_is_known(&a->published))
+    if (!vivaldi_is_known(&c->published))
         return true;
-    uint64_t bound_us = (uint64_t)a->typical_us / 8;
+    uint64_t bound_us = (uint64_t)c->typical_us / 8;
     if (bound_us < COORDINATES_MOVE_MIN_US)
         bound_us = COORDINATES_MOVE_MIN_US;
-    return vivaldi_moved_us(&a->published, now) > bound_us;
+    return vivaldi_moved_us(&c->published, current) > bound_us;
 }
 
-static void write_row(struct coordinates *a, struct turn *t, const struct coord *now)
+static void write_row(struct coordinates *c, struct turn *t, const struct coord *current)
 {
     struct buf value = {0};
-    coord_encode(&value, now);
-    if (state_put(t->state, TABLE_ID_COORD, ulid_bytes(a->self), buf_bytes(&value),
+    coord_encode(&value, current);
+    if (state_put(t->state, TABLE_ID_COORD, ulid_bytes(c->self), buf_bytes(&value),
                   /* major= */ 0, /* expires_ms= */ 0) == 0)
-        a->published = *now;
+        c->published = *current;
     buf_deinit(&value);
 }
 
-void coordinates_time(struct coordinates *a, struct turn *t, size_t alive, bool loss)
+void coordinates_on_time(struct coordinates *c, struct turn *t, size_t alive, bool loss)
 {
-    kith_time all_us = (kith_time)alive * COORDINATES_ROWS_APART;
-    kith_time interval_us = all_us > COORDINATES_ROWS_SPREAD ? all_us : COORDINATES_ROWS_SPREAD;
-    if (a->row_at_us == KITH_NEVER && a->measured >= COORDINATES_SETTLED)
-        a->row_at_us = t->now_us + (kith_time)rng_below(t->rng, (uint64_t)interval_us + 1);
-    if (t->now_us < a->row_at_us)
+    kith_time cycle_us = (kith_time)alive * COORDINATES_ROWS_APART;
+    kith_time interval_us = cycle_us > COORDINATES_ROWS_SPREAD ? cycle_us : COORDINATES_ROWS_SPREAD;
+    if (c->row_at_us == KITH_NEVER && c->measured >= COORDINATES_SETTLED)
+        c->row_at_us = t->now_us + (kith_time)rng_below(t->rng, (uint64_t)interval_us + 1);
+    if (t->now_us < c->row_at_us)
         return;
     struct neighbour *n, *next;
-    TREE_FOREACH_SAFE(n, neighbour_tree, &a->neighbours, next)
+    TREE_FOREACH_SAFE(n, neighbour_tree, &c->neighbours, next)
     {
         if (t->now_us - n->seen_us > COORDINATES_FORGET)
-            remove_neighbour(a, n);
+            remove_neighbour(c, n);
     }
-    struct coord now = vivaldi_to_coord(&a->coord);
+    struct coord current = vivaldi_to_coord(&c->coord);
     kith_time wait_us = COORDINATES_ROW_FIRST;
-    if (loss && all_us > COORDINATES_ROW_FIRST && rng_below(t->rng, COORDINATES_ROWS_LOSS) != 0) {
+    if (loss && cycle_us > COORDINATES_ROW_FIRST && rng_below(t->rng, COORDINATES_ROWS_LOSS) != 0) {
         wait_us = interval_us;
-    } else if (has_moved_enough(a, &now)) {
-        write_row(a, t, &now);
-        wait_us = a->row_gap_us > interval_us ? a->row_gap_us : interval_us;
-        a->row_gap_us = kith_time_min(2 * a->row_gap_us, COORDINATES_ROW_MAX);
+    } else if (has_moved_enough(c, &current)) {
+        write_row(c, t, &current);
+        wait_us = c->row_gap_us > interval_us ? c->row_gap_us : interval_us;
+        c->row_gap_us = kith_time_min(2 * c->row_gap_us, COORDINATES_ROW_MAX);
     }
     /* Jitter of 25 %, so that peers that started together do not write together. */
-    a->row_at_us =
+    c->row_at_us =
         t->now_us + wait_us * 3 / 4 + (kith_time)rng_below(t->rng, (uint64_t)wait_us / 2);
 }
 
-kith_time coordinates_deadline(const struct coordinates *a)
+kith_time coordinates_deadline(const struct coordinates *c)
 {
-    return a->row_at_us == KITH_NEVER && a->measured >= COORDINATES_SETTLED ? 0 : a->row_at_us;
+    return c->row_at_us == KITH_NEVER && c->measured >= COORDINATES_SETTLED ? 0 : c->row_at_us;
 }
 
-size_t coordinates_peers(const struct coordinates *a,
-                         struct coordinates_peer ret[COORDINATES_PEERS_MAX])
+size_t coordinates_list_peers(const struct coordinates *c,
+                              struct coordinates_peer ret[COORDINATES_PEERS_MAX])
 {
-    struct neighbour_tree tree = a->neighbours;
+    struct neighbour_tree tree = c->neighbours;
     struct neighbour *n;
     size_t count = 0;
     TREE_FOREACH (n, neighbour_tree, &tree) {
@@ -198,14 +198,14 @@ size_t coordinates_peers(const struct coordinates *a,
     return count;
 }
 
-struct coord coordinates_get(const struct coordinates *a, const struct state *state,
+struct coord coordinates_get(const struct coordinates *c, const struct state *state,
                              const struct ulid *id)
 {
     struct coord coord = {0};
     struct wire_error err;
-    if (ulid_equal(id, a->self))
-        return a->measured > 0 ? vivaldi_to_coord(&a->coord) : coord;
-    const struct neighbour *n = find_neighbour(a, id);
+    if (ulid_equal(id, c->self))
+        return c->measured > 0 ? vivaldi_to_coord(&c->coord) : coord;
+    const struct neighbour *n = find_neighbour(c, id);
     if (n && vivaldi_is_known(&n->coord))
         return n->coord;
     const struct row *row = state_get(state, TABLE_ID_COORD, ulid_bytes(id));
@@ -214,9 +214,9 @@ struct coord coordinates_get(const struct coordinates *a, const struct state *st
     return coord;
 }
 
-uint64_t coordinates_rtt_us(const struct coordinates *a, const struct state *state,
+uint64_t coordinates_rtt_us(const struct coordinates *c, const struct state *state,
                             const struct ulid *from, const struct ulid *to)
 {
-    struct coord here = coordinates_get(a, state, from), there = coordinates_get(a, state, to);
+    struct coord here = coordinates_get(c, state, from), there = coordinates_get(c, state, to);
     return ulid_equal(from, to) ? 0 : vivaldi_rtt_us(&here, &there);
 }

@@ -40,36 +40,37 @@
 struct coordinates;
 
 struct coordinates *coordinates_new(const struct ulid *self); /* borrowed */
-void coordinates_free(struct coordinates *a);
+void coordinates_free(struct coordinates *c);
 
 /* Call before sending a probe. Adds the coordinates and the round trip to some probes. */
-void coordinates_fill_probe(struct coordinates *a, struct turn *t, const struct ulid *to,
+void coordinates_fill_probe(struct coordinates *c, struct turn *t, const struct ulid *to,
                             struct probe *p);
 /* Records a probe's ack. `rtt_us` must be positive. */
-void coordinates_on_ack(struct coordinates *a, struct turn *t, const struct ulid *from,
+void coordinates_on_ack(struct coordinates *c, struct turn *t, const struct ulid *from,
                         const struct probe_ack *ack, kith_time rtt_us);
 /* Processes a received probe. If it carries coordinates, adds this peer's to the ack. */
-void coordinates_on_probe(struct coordinates *a, struct turn *t, const struct ulid *from,
+void coordinates_on_probe(struct coordinates *c, struct turn *t, const struct ulid *from,
                           const struct probe *p, struct probe_ack *ack);
 
-/* Writes this peer's row when it is due. `alive` is the number of live members, and `loss` is core_sees_loss(). */
-void coordinates_time(struct coordinates *a, struct turn *t, size_t alive, bool loss);
-kith_time coordinates_deadline(const struct coordinates *a);
+/* Writes this peer's row when it is due. `alive` is the number of live members, and `loss` is
+ * core_has_packet_loss(). */
+void coordinates_on_time(struct coordinates *c, struct turn *t, size_t alive, bool loss);
+kith_time coordinates_deadline(const struct coordinates *c);
 
 /* The estimated round trip between any two peers; 0 if unknown. */
-uint64_t coordinates_rtt_us(const struct coordinates *a, const struct state *state,
+uint64_t coordinates_rtt_us(const struct coordinates *c, const struct state *state,
                             const struct ulid *from, const struct ulid *to);
-/* coordinates_peers() lists, in id order, the peers whose coordinates recently arrived with a probe or ack: a
+/* coordinates_list_peers() lists, in id order, the peers whose coordinates recently arrived with a probe or ack: a
  * pseudo-random sample of about twenty. Returns their number, at most COORDINATES_PEERS_MAX. */
 #define COORDINATES_PEERS_MAX 32
 struct coordinates_peer {
     struct ulid id;
     struct coord coord;
 };
-size_t coordinates_peers(const struct coordinates *a,
-                         struct coordinates_peer ret[COORDINATES_PEERS_MAX]);
+size_t coordinates_list_peers(const struct coordinates *c,
+                              struct coordinates_peer ret[COORDINATES_PEERS_MAX]);
 /* The latest known coordinates of a peer; zeroed if unknown. */
-struct coord coordinates_get(const struct coordinates *a, const struct state *state,
+struct coord coordinates_get(const struct coordinates *c, const struct state *state,
                              const struct ulid *id);
 
 #endif

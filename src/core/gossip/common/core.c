@@ -5,13 +5,13 @@
 /* The fraction of late acks that indicates packet loss, in 1/65536. */
 #define LOSS_THRESHOLD 20000
 
-struct bytes core_uri(const struct core *c, const struct ulid *id, enum addr_role role)
+struct bytes core_member_uri(const struct core *c, const struct ulid *id, enum addr_role role)
 {
     const struct member *m = members_get(c->members, id);
     return m && m->row ? member_uri(m, role) : (struct bytes){0};
 }
 
-struct bytes core_name(const struct core *c, const struct ulid *id, struct ulid_text *mem)
+struct bytes core_member_name(const struct core *c, const struct ulid *id, struct ulid_text *mem)
 {
     const struct member *m = members_get(c->members, id);
     if (m && m->row && m->row->name.len > 0)
@@ -20,7 +20,7 @@ struct bytes core_name(const struct core *c, const struct ulid *id, struct ulid_
     return bytes_str(mem->s);
 }
 
-bool core_alive(const struct core *c, const struct ulid *id)
+bool core_is_alive(const struct core *c, const struct ulid *id)
 {
     const struct member *m = members_get(c->members, id);
     return m && m->row && m->state == MEMBER_STATE_ALIVE;
@@ -32,14 +32,14 @@ void core_record_delay(struct core *c, bool late)
     c->late_ratio += ((late ? 65536 : 0) - c->late_ratio) / 32;
 }
 
-bool core_sees_loss(const struct core *c)
+bool core_has_packet_loss(const struct core *c)
 {
     return c->late_ratio >= LOSS_THRESHOLD;
 }
 
 size_t core_count_others(const struct core *c)
 {
-    return members_alive(c->members) - core_alive(c, &c->self);
+    return members_alive_count(c->members) - core_is_alive(c, &c->self);
 }
 
 void core_record_rtt(struct core *c, const struct ulid *id, kith_time rtt_us)
@@ -63,7 +63,7 @@ const struct member *core_random_dead(const struct core *c, struct turn *t)
 {
     const struct member *m;
     uint64_t n = 0;
-    if (members_dead(c->members) == 0)
+    if (members_dead_count(c->members) == 0)
         return NULL;
     for (m = members_first(c->members); m; m = members_next(c->members, m))
         n += is_dead(c, m);
@@ -78,10 +78,10 @@ const struct member *core_random_dead(const struct core *c, struct turn *t)
 }
 
 /* From this feature level on, a forgotten host restarts with an incarnation above the verdict's. */
-#define RESTARTS_ABOVE_FROM 4
+#define FEATURE_RESTART_ABOVE 4
 
-int core_forget(const struct core *c, struct turn *t, const struct member *m, bool permanent,
-                const char *why)
+int core_forget_member(const struct core *c, struct turn *t, const struct member *m, bool permanent,
+                       const char *why)
 {
     struct verdict_row verdict = {
         .observers = &c->self,
@@ -92,7 +92,7 @@ int core_forget(const struct core *c, struct turn *t, const struct member *m, bo
     };
     const struct row *existing = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(&m->id));
     /* A later verdict or withdrawal at the member's current incarnation must not replace this verdict. */
-    bool above = m->row && m->row->feature >= RESTARTS_ABOVE_FROM;
+    bool above = m->row && m->row->feature >= FEATURE_RESTART_ABOVE;
     uint64_t major = permanent ? STATE_MAJOR_MAX : m->incarnation + above;
     if (existing && existing->version.major > major)
         major = existing->version.major;

@@ -58,11 +58,11 @@
     X(grafts_sent)                                                                                 \
     X(grafts_answered)                                                                             \
     X(payloads_missed)  /* announced, but left to repair */                                        \
-    X(convergence_late) /* rows that took over CORE_LATE to arrive */                              \
+    X(convergence_late) /* rows that took over CORE_SLOW_CONVERGENCE to arrive */                  \
     X(tombstones)       /* gauge: deleted rows awaiting confirmation */                            \
     X(tombstones_collected)
 
-#define CORE_LATE (5 * KITH_SEC) /* the threshold for slow in deploy/prometheus */
+#define CORE_SLOW_CONVERGENCE (5 * KITH_SEC) /* the threshold for slow in deploy/prometheus */
 
 struct core_counts {
 #define CORE_COUNT_FIELD(name) uint64_t name;
@@ -85,11 +85,11 @@ struct core {
     struct transports *transports;
     struct ulid self, boot;
     bool wan, insecure;
-    bool member;  /* has joined a cluster: the keys are known and the member row is written */
-    bool leaving; /* has announced its departure */
+    bool is_member; /* has joined a cluster: the keys are known and the member row is written */
+    bool leaving;   /* has announced its departure */
     /* A newly admitted peer opens no long-lived connections before this time. 0 for other peers. */
-    kith_time settles_us;
-    kith_time settles_latest_us; /* upper limit when further joins postpone connect_after_us */
+    kith_time connect_after_us;
+    kith_time connect_after_max_us; /* upper limit when further joins postpone connect_after_us */
     /* The seed that admitted this peer. It is sent membership changes until connect_after_us. */
     struct buf seed_uri;
     bool from_seed; /* this step's frame came from that seed */
@@ -103,11 +103,11 @@ struct core {
     /* How long this host's threads wait for a CPU, and the resulting extension of timeouts
      * (detector/local_health.h). Without it, an overloaded host would time out on slow responses and retry, which
      * keeps all hosts overloaded. */
-    kith_time lag_us, allowance_us;
-    kith_time surge_until_us;   /* see gossip_surge() */
+    kith_time lag_us, extra_timeout_us;
+    kith_time surge_until_us;   /* see gossip_begin_surge() */
     kith_time healthy_since_us; /* since when most probes are acked on time; 0 if they are not */
     bool pushed;                /* this step's frame was a push of rows */
-    bool fresh;                 /* this step's rows are live changes, not repair */
+    bool live_changes;          /* this step's rows are live changes, not repair */
     struct core_trip trips[CORE_TRIPS];
     /* Moving average of the fraction of probe acks that were delayed by apparent packet loss, in 1/65536. */
     int32_t late_ratio;
@@ -119,15 +119,15 @@ struct core {
 };
 
 /* A member's address for this role; empty if the member or the address is unknown. */
-struct bytes core_uri(const struct core *c, const struct ulid *id, enum addr_role role);
+struct bytes core_member_uri(const struct core *c, const struct ulid *id, enum addr_role role);
 /* A member's display name. Falls back to its id, which is written to `mem`. */
-struct bytes core_name(const struct core *c, const struct ulid *id, struct ulid_text *mem);
-bool core_alive(const struct core *c, const struct ulid *id);
+struct bytes core_member_name(const struct core *c, const struct ulid *id, struct ulid_text *mem);
+bool core_is_alive(const struct core *c, const struct ulid *id);
 /* Records whether a probe ack was late enough to suggest packet loss. The half-life is 22 samples. */
 void core_record_delay(struct core *c, bool late);
 /* Whether about 30 % or more of the acks are late. For comparison, 10 % packet loss delays a fifth of the acks, and
  * 30 % loss delays half. */
-bool core_sees_loss(const struct core *c);
+bool core_has_packet_loss(const struct core *c);
 static inline bool core_is_surging(const struct core *c, kith_time now_us)
 {
     return now_us < c->surge_until_us;
@@ -142,7 +142,7 @@ const struct member *core_random_dead(const struct core *c, struct turn *t);
 /* Writes a verdict that forgets a member that is not alive. The verdict covers the member's current incarnation, so
  * it may rejoin. With `permanent`, it covers all incarnations, even if the member's rows still circulate. Returns 0,
  * or the error of state_put(). */
-int core_forget(const struct core *c, struct turn *t, const struct member *m, bool permanent,
-                const char *why);
+int core_forget_member(const struct core *c, struct turn *t, const struct member *m, bool permanent,
+                       const char *why);
 
 #endif

@@ -31,14 +31,14 @@ struct newcomers {
 };
 
 /* Records a peer that was admitted on this route. `token` is the store token that its welcome waits for. */
-void newcomers_add(struct newcomers *g, kith_time now_us, uint64_t route, uint64_t token);
+void newcomers_add(struct newcomers *nc, kith_time now_us, uint64_t route, uint64_t token);
 /* Whether the peer at this route was admitted after `since_us`, which is at most NEWCOMERS_TTL ago. */
-bool newcomers_has(const struct newcomers *g, uint64_t route, kith_time since_us);
+bool newcomers_has(const struct newcomers *nc, uint64_t route, kith_time since_us);
 /* Removes expired entries, and returns whether any remain. */
-bool newcomers_any(struct newcomers *g, kith_time now_us);
+bool newcomers_has_any(struct newcomers *nc, kith_time now_us);
 /* Sends `news` to all newcomers once this peer's rows are on disk. Also sends it to `seed_uri`, the peer that
  * recently admitted this peer, unless that is empty. */
-void newcomers_send(const struct newcomers *g, struct turn *t, struct bytes news,
+void newcomers_send(const struct newcomers *nc, struct turn *t, struct bytes news,
                     struct bytes seed_uri);
 
 #endif

@@ -38,12 +38,12 @@ static uint64_t make_key(enum refusal why, struct bytes from, const char *format
 }
 
 /* Returns the entry if a line may be logged now, or NULL if it is rate-limited or the table is full. */
-static struct refusal_log_entry *claim_entry(struct refusal_log *n, uint64_t key, kith_time now_us)
+static struct refusal_log_entry *claim_entry(struct refusal_log *rl, uint64_t key, kith_time now_us)
 {
     struct refusal_log_entry *oldest = NULL;
 
-    for (uint32_t i = 0; i < n->entries_n; i++) {
-        struct refusal_log_entry *e = &n->entries[i];
+    for (uint32_t i = 0; i < rl->entries_n; i++) {
+        struct refusal_log_entry *e = &rl->entries[i];
         if (e->key == key) {
             if (e->next_log_us <= now_us)
                 return e;
@@ -53,22 +53,22 @@ static struct refusal_log_entry *claim_entry(struct refusal_log *n, uint64_t key
         if (!oldest || e->next_log_us < oldest->next_log_us)
             oldest = e;
     }
-    if (n->entries_n < REFUSAL_LOG_MAX)
-        oldest = &n->entries[n->entries_n++];
+    if (rl->entries_n < REFUSAL_LOG_MAX)
+        oldest = &rl->entries[rl->entries_n++];
     else if (oldest->next_log_us > now_us) {
-        n->unlogged++;
+        rl->unlogged++;
         return NULL;
     }
     *oldest = (struct refusal_log_entry){.key = key};
     return oldest;
 }
 
-__attribute__((format(printf, 5, 0))) static void log_throttled(struct refusal_log *n,
+__attribute__((format(printf, 5, 0))) static void log_throttled(struct refusal_log *rl,
                                                                 struct turn *t, enum refusal why,
                                                                 struct bytes from,
                                                                 const char *format, va_list args)
 {
-    struct refusal_log_entry *entry = claim_entry(n, make_key(why, from, format), t->now_us);
+    struct refusal_log_entry *entry = claim_entry(rl, make_key(why, from, format), t->now_us);
     if (!entry)
         return;
 
@@ -89,26 +89,26 @@ __attribute__((format(printf, 5, 0))) static void log_throttled(struct refusal_l
     entry->next_log_us = t->now_us + REFUSAL_LOG_INTERVAL;
 }
 
-void refusal_log_count(struct refusal_log *n, enum refusal why)
+void refusal_log_count(struct refusal_log *rl, enum refusal why)
 {
-    n->refused[why]++;
+    rl->refused[why]++;
 }
 
-void refusal_log_write(struct refusal_log *n, struct turn *t, enum refusal why, struct bytes from,
+void refusal_log_write(struct refusal_log *rl, struct turn *t, enum refusal why, struct bytes from,
                        const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    log_throttled(n, t, why, from, format, args);
+    log_throttled(rl, t, why, from, format, args);
     va_end(args);
 }
 
-void refusal_log_refuse(struct refusal_log *n, struct turn *t, enum refusal why, struct bytes from,
+void refusal_log_refuse(struct refusal_log *rl, struct turn *t, enum refusal why, struct bytes from,
                         const char *format, ...)
 {
     va_list args;
-    refusal_log_count(n, why);
+    refusal_log_count(rl, why);
     va_start(args, format);
-    log_throttled(n, t, why, from, format, args);
+    log_throttled(rl, t, why, from, format, args);
     va_end(args);
 }

@@ -47,12 +47,12 @@ struct refusal_log { /* valid and empty when zeroed */
 /* Counts a refusal, and logs it unless the same address, reason and format were logged within the hour. The message
  * should state the problem and the fix; the address is prepended. `from` is empty if the sender is unknown, and
  * includes a port only for outbound connections. */
-void refusal_log_refuse(struct refusal_log *n, struct turn *t, enum refusal why, struct bytes from,
+void refusal_log_refuse(struct refusal_log *rl, struct turn *t, enum refusal why, struct bytes from,
                         const char *format, ...) __attribute__((format(printf, 5, 6)));
 
 /* The two halves of refusal_log_refuse(), for counting immediately and logging later. */
-void refusal_log_count(struct refusal_log *n, enum refusal why);
-void refusal_log_write(struct refusal_log *n, struct turn *t, enum refusal why, struct bytes from,
+void refusal_log_count(struct refusal_log *rl, enum refusal why);
+void refusal_log_write(struct refusal_log *rl, struct turn *t, enum refusal why, struct bytes from,
                        const char *format, ...) __attribute__((format(printf, 5, 6)));
 
 #endif

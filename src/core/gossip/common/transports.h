@@ -28,22 +28,22 @@
 struct transports;
 
 struct transports *transports_new(struct members *members); /* borrowed */
-void transports_free(struct transports *w);
+void transports_free(struct transports *tr);
 
 /* Call when a probe was sent to a member on its current transport. */
-void transports_on_probe_sent(struct transports *w, const struct turn *t, const struct ulid *id);
+void transports_on_probe_sent(struct transports *tr, const struct turn *t, const struct ulid *id);
 /* Call for each probe ack. Returns true if this module sent the probe. */
-bool transports_on_ack(struct transports *w, struct turn *t, const struct incoming *in,
+bool transports_on_ack(struct transports *tr, struct turn *t, const struct incoming *in,
                        const struct probe_ack *ack);
 /* Call when a connection opens or closes. If a live member has several transports and its current connection closed,
  * probes all of them. */
-void transports_link(struct transports *w, struct turn *t, const struct event_link *link);
+void transports_on_link(struct transports *tr, struct turn *t, const struct event_link *link);
 
 /* Pops a member whose transport has changed, or returns false if there is none. Call it after each of the functions
  * above. */
-bool transports_pop_changed(struct transports *w, struct ulid *ret);
+bool transports_pop_changed(struct transports *tr, struct ulid *ret);
 
-void transports_time(struct transports *w, struct turn *t, bool wan);
-kith_time transports_deadline(const struct transports *w, bool wan);
+void transports_on_time(struct transports *tr, struct turn *t, bool wan);
+kith_time transports_deadline(const struct transports *tr, bool wan);
 
 #endif

@@ -50,7 +50,7 @@ static int64_t vector_length(const int64_t v[VIVALDI_AXES])
 void vivaldi_init(struct vivaldi_self *self)
 {
     *self = (struct vivaldi_self){
-        .height = VIVALDI_HEIGHT_MIN * VIVALDI_FINE,
+        .height = VIVALDI_HEIGHT_MIN * VIVALDI_SCALE,
         .error = (int64_t)VIVALDI_ERROR_MAX * ONE / 1000,
     };
 }
@@ -67,7 +67,7 @@ static bool in_bounds(const struct coord *c)
 }
 
 /* Picks a random direction for two coinciding positions, and returns its length. */
-static int64_t push_apart(int64_t delta[VIVALDI_AXES], struct rng *rng)
+static int64_t pick_random_direction(int64_t delta[VIVALDI_AXES], struct rng *rng)
 {
     for (int i = 0; i < VIVALDI_AXES; i++)
         delta[i] = rng_between(rng, -ONE, ONE);
@@ -81,14 +81,14 @@ void vivaldi_update(struct vivaldi_self *self, const struct coord *remote, kith_
     if (!vivaldi_is_known(remote) || !in_bounds(remote))
         return;
     const int64_t other[VIVALDI_AXES] = {remote->x, remote->y, remote->z};
-    int64_t rtt = clamp_value(rtt_us, 1, VIVALDI_RTT_MAX) * VIVALDI_FINE;
+    int64_t rtt = clamp_value(rtt_us, 1, VIVALDI_RTT_MAX) * VIVALDI_SCALE;
     int64_t remote_error = (int64_t)remote->error * ONE / 1000;
     int64_t delta[VIVALDI_AXES];
     for (int i = 0; i < VIVALDI_AXES; i++)
-        delta[i] = self->axes[i] - other[i] * VIVALDI_FINE;
+        delta[i] = self->axes[i] - other[i] * VIVALDI_SCALE;
 
     int64_t flat = vector_length(delta);
-    int64_t heights = self->height + (int64_t)remote->height * VIVALDI_FINE;
+    int64_t heights = self->height + (int64_t)remote->height * VIVALDI_SCALE;
     int64_t distance = flat + heights;
     int64_t weight = self->error * ONE / (self->error + remote_error);
     int64_t sample_error = (int64_t)abs_value(distance - rtt) * ONE / rtt;
@@ -98,19 +98,19 @@ void vivaldi_update(struct vivaldi_self *self, const struct coord *remote, kith_
                               (int64_t)VIVALDI_ERROR_MAX * ONE / 1000);
 
     int64_t force = (rtt - distance) * weight / ONE / GAIN;
-    int64_t norm = flat == 0 ? push_apart(delta, rng) : distance;
-    const int64_t limit = VIVALDI_AXIS_MAX * VIVALDI_FINE;
+    int64_t norm = flat == 0 ? pick_random_direction(delta, rng) : distance;
+    const int64_t limit = VIVALDI_AXIS_MAX * VIVALDI_SCALE;
     for (int i = 0; i < VIVALDI_AXES; i++)
         self->axes[i] =
             clamp_value(self->axes[i] + force * (delta[i] * ONE / norm) / ONE, -limit, limit);
     self->height = clamp_value(self->height + force * (heights * ONE / distance) / ONE,
-                               VIVALDI_HEIGHT_MIN * VIVALDI_FINE, limit);
+                               VIVALDI_HEIGHT_MIN * VIVALDI_SCALE, limit);
 }
 
 /* Rounds to the nearest microsecond. */
 static int64_t round_to_us(int64_t fine)
 {
-    return (fine + (fine < 0 ? -VIVALDI_FINE / 2 : VIVALDI_FINE / 2)) / VIVALDI_FINE;
+    return (fine + (fine < 0 ? -VIVALDI_SCALE / 2 : VIVALDI_SCALE / 2)) / VIVALDI_SCALE;
 }
 
 struct coord vivaldi_to_coord(const struct vivaldi_self *self)

@@ -21,7 +21,7 @@
 #include "lib/base/time.h"
 
 #define VIVALDI_AXES     3
-#define VIVALDI_FINE     256 /* units per microsecond; on short paths, steps are below 1 us */
+#define VIVALDI_SCALE    256 /* units per microsecond; on short paths, steps are below 1 us */
 #define VIVALDI_RTT_MAX  (10 * KITH_SEC)
 #define VIVALDI_AXIS_MAX (60 * KITH_SEC)
 /* In microseconds. Every packet passes through at least the host's own network stack. */

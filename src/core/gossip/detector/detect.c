@@ -27,11 +27,11 @@ static void record_first_ack(struct detect *d, kith_time took_us)
 /* A member that has never responded gets a long timeout: it may be distant, or its handshake may have lost a packet.
  * The timeout is shortened if all other first acks were much faster. Members known from a previous run are exempt,
  * because some hosts start slowly after a cluster-wide restart. */
-static kith_time base_timeout(const struct detect *d, const struct probe_state *w,
+static kith_time base_timeout(const struct detect *d, const struct probe_state *ps,
                               kith_time floor_us)
 {
-    kith_time timeout_us = probe_state_timeout(w, floor_us);
-    return w->base_us == 0 && !w->from_previous_run && d->first_acks >= FIRST_ACK_SAMPLES
+    kith_time timeout_us = probe_state_timeout(ps, floor_us);
+    return ps->base_rtt_us == 0 && !ps->from_previous_run && d->first_acks >= FIRST_ACK_SAMPLES
                ? kith_time_min(timeout_us, floor_us + FIRST_ACK_FACTOR * d->first_ack_max_us)
                : timeout_us;
 }
@@ -40,23 +40,23 @@ static kith_time base_timeout(const struct detect *d, const struct probe_state *
  * The member's current probe timeout. If enough other observers suspect it too, the fault is not local, and the local
  * health multiplier does not apply.
  */
-static kith_time detect_timeout(const struct detect *d, const struct probe_state *w,
-                                kith_time now_us)
+static kith_time current_timeout(const struct detect *d, const struct probe_state *ps,
+                                 kith_time now_us)
 {
     kith_time floor_us = d->core->wan ? TIMEOUT_WAN : TIMEOUT_LAN;
-    kith_time timeout_us = base_timeout(d, w, floor_us);
-    kith_time lag_us = w->lag_us > d->core->lag_us ? w->lag_us : d->core->lag_us;
+    kith_time timeout_us = base_timeout(d, ps, floor_us);
+    kith_time lag_us = ps->lag_us > d->core->lag_us ? ps->lag_us : d->core->lag_us;
 
-    if (failure_quorum_votes(w, now_us) < DETECT_CONFIRMED)
-        timeout_us = local_health_stretch(&d->local_health, timeout_us);
-    return timeout_us + local_health_allowance(lag_us);
+    if (failure_quorum_votes(ps, now_us) < DETECT_CONFIRM_VOTES)
+        timeout_us = local_health_scale_timeout(&d->local_health, timeout_us);
+    return timeout_us + local_health_extra_timeout(lag_us);
 }
 
 /* Sends a probe without updating any probe_state. Fills in the nonce, target and send time of `p`. */
 static void detect_send_probe(struct detect *d, struct turn *t, const struct ulid *id,
                               enum addr_role role, struct probe *p)
 {
-    struct bytes uri = core_uri(d->core, id, role);
+    struct bytes uri = core_member_uri(d->core, id, role);
     if (uri.len == 0)
         return;
     p->nonce = ++d->nonce;
@@ -70,125 +70,125 @@ static void detect_send_probe(struct detect *d, struct turn *t, const struct uli
     transports_on_probe_sent(d->core->transports, t, id);
 }
 
-static void set_timer(struct detect *d, const struct probe_state *w, int kind, kith_time at_us)
+static void set_timer(struct detect *d, const struct probe_state *ps, int kind, kith_time at_us)
 {
     timers_add(&d->timers, (struct timer){.at_us = at_us,
                                           .kind = (uint32_t)kind,
-                                          .generation = w->generation,
-                                          .key = w->id});
+                                          .generation = ps->generation,
+                                          .key = ps->id});
 }
 
-void detect_arm(struct detect *d, struct probe_state *w, kith_time due_us)
+void detect_arm_timer(struct detect *d, struct probe_state *ps, kith_time due_us)
 {
-    w->generation = ++d->generation;
-    set_timer(d, w, TIMER_PROBE, due_us);
+    ps->generation = ++d->generation;
+    set_timer(d, ps, TIMER_PROBE, due_us);
 }
 
-static void probe_via(struct detect *d, struct turn *t, struct probe_state *w, enum addr_role role)
+static void probe_via(struct detect *d, struct turn *t, struct probe_state *ps, enum addr_role role)
 {
-    struct probe p = {.incarnation = w->incarnation, .suspected = w->suspected};
+    struct probe p = {.incarnation = ps->incarnation, .suspected = ps->suspected};
     if (role == ADDR_ROLE_PROBE)
-        coordinates_fill_probe(d->core->coordinates, t, &w->id, &p);
-    detect_send_probe(d, t, &w->id, role, &p);
-    w->nonces[w->probes++ % PROBE_STATE_NONCES] = d->nonce;
-    w->probed_us = t->now_us;
-    if (w->unanswered_since_us != 0)
+        coordinates_fill_probe(d->core->coordinates, t, &ps->id, &p);
+    detect_send_probe(d, t, &ps->id, role, &p);
+    ps->nonces[ps->probes++ % PROBE_STATE_NONCES] = d->nonce;
+    ps->probed_us = t->now_us;
+    if (ps->unanswered_since_us != 0)
         return;
-    w->unanswered_since_us = t->now_us;
-    detect_arm(d, w, t->now_us + detect_timeout(d, w, t->now_us) / 2);
+    ps->unanswered_since_us = t->now_us;
+    detect_arm_timer(d, ps, t->now_us + current_timeout(d, ps, t->now_us) / 2);
 }
 
 /* Sends a probe. An outstanding probe keeps its deadline. */
-static void detect_probe(struct detect *d, struct turn *t, struct probe_state *w)
+static void probe_member(struct detect *d, struct turn *t, struct probe_state *ps)
 {
-    probe_via(d, t, w, ADDR_ROLE_PROBE);
+    probe_via(d, t, ps, ADDR_ROLE_PROBE);
 }
 
 /* Schedules a verdict if a quorum of observers agrees. */
-static void check_quorum(struct detect *d, struct turn *t, struct probe_state *w)
+static void check_quorum(struct detect *d, struct turn *t, struct probe_state *ps)
 {
-    if (w->verdict_pending || local_health_in_grace(&d->local_health, t->now_us))
+    if (ps->verdict_pending || local_health_in_grace(&d->local_health, t->now_us))
         return;
-    kith_time wait_us = failure_quorum_evaluate(&d->failure_quorum, t, w);
+    kith_time wait_us = failure_quorum_evaluate(&d->failure_quorum, t, ps);
     if (wait_us < 0)
         return;
-    w->verdict_pending = true;
-    set_timer(d, w, TIMER_VERDICT, t->now_us + wait_us);
+    ps->verdict_pending = true;
+    set_timer(d, ps, TIMER_VERDICT, t->now_us + wait_us);
 }
 
 /* A new suspect may be an observer of other suspects, which lowers their quorum. */
 static void check_all_quorums(struct detect *d, struct turn *t)
 {
-    for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
-        if (w->suspected)
-            check_quorum(d, t, w);
+    for (struct probe_state *ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps)) {
+        if (ps->suspected)
+            check_quorum(d, t, ps);
     }
 }
 
-static void suspect_member(struct detect *d, struct turn *t, struct probe_state *w)
+static void suspect_member(struct detect *d, struct turn *t, struct probe_state *ps)
 {
     struct ulid_text text;
-    w->suspected = true;
+    ps->suspected = true;
     d->core->counts.suspicions++;
     d->suspects++;
     journal_add(t->journal, t->wall_us / KITH_MS, "member-suspect",
-                core_name(d->core, &w->id, &text), "does not answer this host");
-    failure_quorum_report(&d->failure_quorum, t, w, true);
-    probe_via(d, t, w, ADDR_ROLE_BULK);
+                core_member_name(d->core, &ps->id, &text), "does not answer this host");
+    failure_quorum_report(&d->failure_quorum, t, ps, true);
+    probe_via(d, t, ps, ADDR_ROLE_BULK);
     check_all_quorums(d, t);
-    set_timer(d, w, TIMER_QUORUM, t->now_us + QUORUM_RECHECK);
+    set_timer(d, ps, TIMER_QUORUM, t->now_us + QUORUM_RECHECK);
 }
 
 /* Clears the suspicion and the outstanding probe. */
-static void clear_suspicion(struct detect *d, struct probe_state *w)
+static void clear_suspicion(struct detect *d, struct probe_state *ps)
 {
-    if (w->suspected && d->suspects > 0)
+    if (ps->suspected && d->suspects > 0)
         d->suspects--;
-    probe_state_clear_suspicion(w);
+    probe_state_clear_suspicion(ps);
 }
 
 /*
  * First fires at half the timeout. A lost packet may block the probe connection for seconds, so the bulk socket is
  * tried before the member is suspected.
  */
-static void on_probe_timer(struct detect *d, struct turn *t, struct probe_state *w)
+static void on_probe_timer(struct detect *d, struct turn *t, struct probe_state *ps)
 {
     if (local_health_in_grace(&d->local_health, t->now_us)) {
-        w->unanswered_since_us = 0;
-        detect_probe(d, t, w);
+        ps->unanswered_since_us = 0;
+        probe_member(d, t, ps);
         return;
     }
-    kith_time due_us = w->unanswered_since_us + detect_timeout(d, w, t->now_us);
-    if (!w->down && !w->suspected && t->now_us < due_us) {
-        probe_via(d, t, w, ADDR_ROLE_BULK);
-        detect_arm(d, w, due_us);
+    kith_time due_us = ps->unanswered_since_us + current_timeout(d, ps, t->now_us);
+    if (!ps->disconnected && !ps->suspected && t->now_us < due_us) {
+        probe_via(d, t, ps, ADDR_ROLE_BULK);
+        detect_arm_timer(d, ps, due_us);
         return;
     }
     d->core->counts.probes_missed++;
-    if (!w->suspected)
-        suspect_member(d, t, w);
+    if (!ps->suspected)
+        suspect_member(d, t, ps);
 }
 
-void detect_shorten_timeout(struct detect *d, struct turn *t, struct probe_state *w)
+void detect_shorten_timeout(struct detect *d, struct turn *t, struct probe_state *ps)
 {
-    if (w->unanswered_since_us == 0 || w->suspected)
+    if (ps->unanswered_since_us == 0 || ps->suspected)
         return;
-    kith_time due_us = w->unanswered_since_us + detect_timeout(d, w, t->now_us) / 2;
-    detect_arm(d, w, due_us > t->now_us ? due_us : t->now_us);
+    kith_time due_us = ps->unanswered_since_us + current_timeout(d, ps, t->now_us) / 2;
+    detect_arm_timer(d, ps, due_us > t->now_us ? due_us : t->now_us);
 }
 
-static void on_quorum_timer(struct detect *d, struct turn *t, struct probe_state *w)
+static void on_quorum_timer(struct detect *d, struct turn *t, struct probe_state *ps)
 {
-    check_quorum(d, t, w);
-    set_timer(d, w, TIMER_QUORUM, t->now_us + QUORUM_RECHECK);
+    check_quorum(d, t, ps);
+    set_timer(d, ps, TIMER_QUORUM, t->now_us + QUORUM_RECHECK);
 }
 
-static void on_verdict_timer(struct detect *d, struct turn *t, struct probe_state *w)
+static void on_verdict_timer(struct detect *d, struct turn *t, struct probe_state *ps)
 {
-    w->verdict_pending = false;
+    ps->verdict_pending = false;
     if (!local_health_in_grace(&d->local_health, t->now_us) &&
-        failure_quorum_evaluate(&d->failure_quorum, t, w) >= 0)
-        failure_quorum_declare_dead(&d->failure_quorum, t, w);
+        failure_quorum_evaluate(&d->failure_quorum, t, ps) >= 0)
+        failure_quorum_declare_dead(&d->failure_quorum, t, ps);
 }
 
 /* ---- observed members and timers ---- */
@@ -229,11 +229,11 @@ void detect_free(struct detect *d)
     mem_free(d);
 }
 
-void detect_enter(struct detect *d, struct turn *t)
+void detect_on_join(struct detect *d, struct turn *t)
 {
-    d->entered = true;
+    d->started = true;
     d->nonce = rng_u64(t->rng);
-    rings_set(d->rings, &d->core->self, true);
+    rings_set_member(d->rings, &d->core->self, true);
     d->stale = true;
     kith_time phase = (kith_time)rng_below(t->rng, (uint64_t)DETECT_PERIOD);
     timers_add(&d->timers, (struct timer){.at_us = t->now_us + phase, .kind = TIMER_TICK});
@@ -242,14 +242,14 @@ void detect_enter(struct detect *d, struct turn *t)
 /* Whether the condition that the timer was set for no longer holds. */
 static bool is_timer_obsolete(struct detect *d, const struct timer *timer)
 {
-    const struct probe_state *w = probe_state_find(&d->watches, &timer->key);
+    const struct probe_state *ps = probe_state_find(&d->watches, &timer->key);
     if (timer->kind == TIMER_TICK || timer->kind == TIMER_FIRST_PROBE)
         return false;
-    if (!w)
+    if (!ps)
         return true;
     if (timer->kind == TIMER_PROBE)
-        return w->unanswered_since_us == 0 || timer->generation != w->generation;
-    return timer->kind == TIMER_VERDICT ? !w->verdict_pending : !w->suspected;
+        return ps->unanswered_since_us == 0 || timer->generation != ps->generation;
+    return timer->kind == TIMER_VERDICT ? !ps->verdict_pending : !ps->suspected;
 }
 
 /* Avoids needless wake-ups: about ten timeouts are set per second, and nearly all become obsolete. */
@@ -261,26 +261,26 @@ static void drop_obsolete_timers(struct detect *d)
 }
 
 /* Updates the list of the member's other observers. */
-static void update_observers(struct detect *d, struct probe_state *w, kith_time now_us)
+static void update_observers(struct detect *d, struct probe_state *ps, kith_time now_us)
 {
     struct ulid observers[RINGS_OBSERVERS];
-    size_t n = rings_observers(d->rings, &w->id, observers);
-    probe_state_set_observers(w, observers, n, &d->core->self, now_us);
+    size_t n = rings_list_observers(d->rings, &ps->id, observers);
+    probe_state_set_observers(ps, observers, n, &d->core->self, now_us);
 }
 
-void detect_wake(struct detect *d, struct turn *t)
+void detect_check_pause(struct detect *d, struct turn *t)
 {
-    if (!local_health_wake(&d->local_health, t->now_us, timers_next(&d->timers)))
+    if (!local_health_check_pause(&d->local_health, t->now_us, timers_next(&d->timers)))
         return;
     d->core->counts.pauses++;
-    for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
-        bool outstanding = w->unanswered_since_us != 0;
-        if (w->report_sent_us > 0)
-            failure_quorum_report(&d->failure_quorum, t, w, false);
-        clear_suspicion(d, w);
-        w->last_contact_us = t->now_us; /* do not count the pause as the member's silence */
+    for (struct probe_state *ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps)) {
+        bool outstanding = ps->unanswered_since_us != 0;
+        if (ps->report_sent_us > 0)
+            failure_quorum_report(&d->failure_quorum, t, ps, false);
+        clear_suspicion(d, ps);
+        ps->last_contact_us = t->now_us; /* do not count the pause as the member's silence */
         if (outstanding)
-            detect_probe(d, t, w);
+            probe_member(d, t, ps);
     }
 }
 
@@ -288,47 +288,48 @@ static void propagate_lag(struct detect *d)
 {
     d->core->lag_us = local_health_lag(&d->local_health);
     d->core->counts.lag_us = (uint64_t)d->core->lag_us;
-    d->core->allowance_us = local_health_allowance(d->core->lag_us);
+    d->core->extra_timeout_us = local_health_extra_timeout(d->core->lag_us);
     sync_set_overload(d->core->sync, local_health_overload(&d->local_health));
 }
 
-void detect_sample(struct detect *d, const struct event_sample *sample)
+void detect_on_sample(struct detect *d, const struct event_sample *sample)
 {
-    local_health_run_queue(&d->local_health, sample->run_queue);
+    local_health_on_run_queue(&d->local_health, sample->run_queue);
     propagate_lag(d);
 }
 
-static void stop_watching(struct detect *d, struct probe_state *w)
+static void stop_watching(struct detect *d, struct probe_state *ps)
 {
-    clear_suspicion(d, w);
-    probe_state_drop(&d->watches, w);
+    clear_suspicion(d, ps);
+    probe_state_drop(&d->watches, ps);
 }
 
-void detect_member(struct detect *d, struct turn *t, const struct ulid *id)
+void detect_on_member(struct detect *d, struct turn *t, const struct ulid *id)
 {
     bool self = ulid_equal(id, &d->core->self);
-    bool in = self ? d->entered && !d->core->leaving : core_alive(d->core, id);
+    bool on_ring = self ? d->started && !d->core->leaving : core_is_alive(d->core, id);
     const struct member *member = members_get(d->core->members, id);
 
-    if ((self || member) && rings_set(d->rings, self ? &d->core->self : &member->id, in)) {
+    if ((self || member) &&
+        rings_set_member(d->rings, self ? &d->core->self : &member->id, on_ring)) {
         d->stale = true;
-        d->member_removed = d->member_removed || !in;
+        d->member_removed = d->member_removed || !on_ring;
     }
-    struct probe_state *w = probe_state_find(&d->watches, id);
-    if (!w)
+    struct probe_state *ps = probe_state_find(&d->watches, id);
+    if (!ps)
         return;
-    if (!in || !member) {
-        stop_watching(d, w);
+    if (!on_ring || !member) {
+        stop_watching(d, ps);
         return;
     }
-    if (member->incarnation == w->incarnation)
+    if (member->incarnation == ps->incarnation)
         return;
-    w->incarnation = member->incarnation;
-    w->from_previous_run = false;
-    clear_suspicion(d, w);
-    probe_state_clear_reports(w);
-    if (w->subject)
-        detect_probe(d, t, w);
+    ps->incarnation = member->incarnation;
+    ps->from_previous_run = false;
+    clear_suspicion(d, ps);
+    probe_state_clear_reports(ps);
+    if (ps->subject)
+        probe_member(d, t, ps);
 }
 
 static bool has_uri(const struct member *m, struct bytes uri)
@@ -338,24 +339,25 @@ static bool has_uri(const struct member *m, struct bytes uri)
            bytes_equal(member_uri(m, ADDR_ROLE_PUB), uri);
 }
 
-void detect_link(struct detect *d, struct turn *t, const struct event_link *link)
+void detect_on_link(struct detect *d, struct turn *t, const struct event_link *link)
 {
     kith_time timeout_us = d->core->wan ? TIMEOUT_CLOSED_WAN : TIMEOUT_CLOSED_LAN;
-    for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
-        const struct member *m = members_get(d->core->members, &w->id);
+    for (struct probe_state *ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps)) {
+        const struct member *m = members_get(d->core->members, &ps->id);
         if (!m || !m->row || !has_uri(m, link->uri))
             continue;
         if (bytes_equal(member_uri(m, ADDR_ROLE_PROBE), link->uri)) {
-            w->down = !link->up;
-            w->up_us = link->up ? t->now_us : w->up_us;
+            ps->disconnected = !link->up;
+            ps->connected_us = link->up ? t->now_us : ps->connected_us;
         }
-        if (link->up || !w->subject || w->suspected || w->from_previous_run)
+        if (link->up || !ps->subject || ps->suspected || ps->from_previous_run)
             continue;
-        detect_probe(d, t, w); /* a probe in flight may be lost */
-        kith_time due_us =
-            t->now_us + local_health_stretch(&d->local_health, timeout_us) + d->core->allowance_us;
-        detect_arm(d, w,
-                   kith_time_min(due_us, w->unanswered_since_us + detect_timeout(d, w, t->now_us)));
+        probe_member(d, t, ps); /* a probe in flight may be lost */
+        kith_time due_us = t->now_us + local_health_scale_timeout(&d->local_health, timeout_us) +
+                           d->core->extra_timeout_us;
+        detect_arm_timer(
+            d, ps,
+            kith_time_min(due_us, ps->unanswered_since_us + current_timeout(d, ps, t->now_us)));
     }
 }
 
@@ -364,12 +366,12 @@ static void track_co_observers(struct detect *d, const struct probe_state *subje
                                kith_time now_us)
 {
     for (size_t i = 0; i < subject->observers_n; i++) {
-        struct probe_state *w = probe_state_find(&d->watches, &subject->observers[i].id);
-        if (!w) {
-            w = probe_state_get(&d->watches, &subject->observers[i].id);
-            w->last_contact_us = now_us;
+        struct probe_state *ps = probe_state_find(&d->watches, &subject->observers[i].id);
+        if (!ps) {
+            ps = probe_state_get_or_add(&d->watches, &subject->observers[i].id);
+            ps->last_contact_us = now_us;
         }
-        w->co_observer = true;
+        ps->co_observer = true;
     }
 }
 
@@ -377,14 +379,15 @@ static void track_co_observers(struct detect *d, const struct probe_state *subje
  * with no other observer left. */
 static void probe_inherited(struct detect *d, struct turn *t, const struct ulid *id)
 {
-    struct probe_state *w = probe_state_find(&d->watches, id);
-    if (w->unanswered_since_us == 0 && w->probes == 0 && core_alive(d->core, id))
-        detect_probe(d, t, w);
+    struct probe_state *ps = probe_state_find(&d->watches, id);
+    if (ps->unanswered_since_us == 0 && ps->probes == 0 && core_is_alive(d->core, id))
+        probe_member(d, t, ps);
 }
 
 static void schedule_first_probes(struct detect *d, struct turn *t)
 {
-    kith_time from_us = d->core->settles_us > t->now_us ? d->core->settles_us : t->now_us;
+    kith_time from_us =
+        d->core->connect_after_us > t->now_us ? d->core->connect_after_us : t->now_us;
     kith_time at_us = from_us + (kith_time)rng_below(t->rng, (uint64_t)FIRST_PROBE_JITTER);
     if (!d->first_probe_armed)
         timers_add(&d->timers, (struct timer){.at_us = at_us, .kind = TIMER_FIRST_PROBE});
@@ -394,13 +397,13 @@ static void schedule_first_probes(struct detect *d, struct turn *t)
 static void send_first_probes(struct detect *d, struct turn *t)
 {
     d->first_probe_armed = false;
-    if (t->now_us < d->core->settles_us) {
+    if (t->now_us < d->core->connect_after_us) {
         schedule_first_probes(d, t);
         return;
     }
-    for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
-        if (w->subject && w->probes == 0)
-            detect_probe(d, t, w);
+    for (struct probe_state *ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps)) {
+        if (ps->subject && ps->probes == 0)
+            probe_member(d, t, ps);
     }
 }
 
@@ -408,27 +411,28 @@ static void send_first_probes(struct detect *d, struct turn *t)
 static void refresh_subjects(struct detect *d, struct turn *t)
 {
     struct ulid subjects[RINGS_SUBJECTS];
-    size_t n =
-        d->entered && !d->core->leaving ? rings_subjects(d->rings, &d->core->self, subjects) : 0;
-    struct probe_state *w;
+    size_t n = d->started && !d->core->leaving
+                   ? rings_list_subjects(d->rings, &d->core->self, subjects)
+                   : 0;
+    struct probe_state *ps;
     d->stale = false;
-    for (w = probe_state_first(&d->watches); w; w = probe_state_next(w))
-        w->subject = w->co_observer = false;
+    for (ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps))
+        ps->subject = ps->co_observer = false;
     for (size_t i = 0; i < n; i++) {
-        w = probe_state_get(&d->watches, &subjects[i]);
-        w->subject = true;
-        update_observers(d, w, t->now_us);
-        w->from_previous_run =
-            w->from_previous_run || (!d->had_subjects && d->core->settles_us == 0);
-        if (w->probes == 0)
+        ps = probe_state_get_or_add(&d->watches, &subjects[i]);
+        ps->subject = true;
+        update_observers(d, ps, t->now_us);
+        ps->from_previous_run =
+            ps->from_previous_run || (!d->had_subjects && d->core->connect_after_us == 0);
+        if (ps->probes == 0)
             schedule_first_probes(d, t);
     }
     d->had_subjects = d->had_subjects || n > 0;
     for (size_t i = 0; i < n; i++)
         track_co_observers(d, probe_state_find(&d->watches, &subjects[i]), t->now_us);
-    for (w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
-        const struct member *m = members_get(d->core->members, &w->id);
-        w->incarnation = m ? m->incarnation : 0;
+    for (ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps)) {
+        const struct member *m = members_get(d->core->members, &ps->id);
+        ps->incarnation = m ? m->incarnation : 0;
     }
     for (size_t i = 0; d->member_removed && i < n; i++)
         probe_inherited(d, t, &subjects[i]);
@@ -453,23 +457,23 @@ static void probe_dead_member(struct detect *d, struct turn *t)
     d->dead_nonce = p.nonce;
 }
 
-static void tick_member(struct detect *d, struct turn *t, struct probe_state *w)
+static void tick_member(struct detect *d, struct turn *t, struct probe_state *ps)
 {
-    if (w->suspected && t->now_us - w->report_sent_us >= REPORT_INTERVAL)
-        failure_quorum_report(&d->failure_quorum, t, w, true);
-    bool was_reported = w->report_received_us != 0;
-    kith_time since_us = t->now_us - w->probed_us;
-    if ((w->subject || was_reported) &&
-        (w->unanswered_since_us == 0 || since_us >= REPROBE_INTERVAL) &&
+    if (ps->suspected && t->now_us - ps->report_sent_us >= REPORT_INTERVAL)
+        failure_quorum_report(&d->failure_quorum, t, ps, true);
+    bool was_reported = ps->report_received_us != 0;
+    kith_time since_us = t->now_us - ps->probed_us;
+    if ((ps->subject || was_reported) &&
+        (ps->unanswered_since_us == 0 || since_us >= REPROBE_INTERVAL) &&
         since_us >= local_health_probe_gap(&d->local_health))
-        detect_probe(d, t, w);
+        probe_member(d, t, ps);
 }
 
 /* A step of the wall clock can bring the next tick forward, but never delays it. */
 static kith_time next_tick_us(const struct detect *d, const struct turn *t)
 {
     uint32_t cluster = (uint32_t)hash64(ulid_bytes(&t->post->cluster));
-    uint32_t part = cluster + rings_arc(d->rings, &d->core->self);
+    uint32_t part = cluster + rings_arc_start(d->rings, &d->core->self);
     kith_time phase_us = (kith_time)((uint64_t)part * DETECT_PERIOD >> 32);
     kith_time wait_us =
         DETECT_PERIOD - (kith_time)((uint64_t)(t->wall_us + phase_us) % DETECT_PERIOD);
@@ -480,30 +484,30 @@ static kith_time next_tick_us(const struct detect *d, const struct turn *t)
 
 static void run_tick(struct detect *d, struct turn *t, kith_time at_us)
 {
-    struct probe_state *w, *next;
+    struct probe_state *ps, *next;
     size_t probed = 0, missed = 0;
     timers_add(&d->timers, (struct timer){.at_us = next_tick_us(d, t), .kind = TIMER_TICK});
-    if (t->now_us < d->core->settles_us)
+    if (t->now_us < d->core->connect_after_us)
         return;
 
-    for (w = probe_state_first(&d->watches); w; w = next) {
-        next = probe_state_next(w);
-        if (w->report_received_us != 0 && t->now_us - w->report_received_us > EXTRA_WATCH_TTL)
-            w->report_received_us = 0;
-        if (!w->subject && !w->co_observer && w->report_received_us == 0) {
-            stop_watching(d, w);
+    for (ps = probe_state_first(&d->watches); ps; ps = next) {
+        next = probe_state_next(ps);
+        if (ps->report_received_us != 0 && t->now_us - ps->report_received_us > EXTRA_WATCH_TTL)
+            ps->report_received_us = 0;
+        if (!ps->subject && !ps->co_observer && ps->report_received_us == 0) {
+            stop_watching(d, ps);
             continue;
         }
-        probed += w->subject;
-        missed += w->subject && w->unanswered_since_us != 0 &&
-                  t->now_us - w->unanswered_since_us >= ACK_LATE;
-        tick_member(d, t, w);
+        probed += ps->subject;
+        missed += ps->subject && ps->unanswered_since_us != 0 &&
+                  t->now_us - ps->unanswered_since_us >= ACK_LATE;
+        tick_member(d, t, ps);
     }
     if (probed > 0 && t->now_us - at_us > (kith_time)d->core->counts.probe_late_us)
         d->core->counts.probe_late_us = (uint64_t)(t->now_us - at_us);
-    local_health_late(&d->local_health, t->now_us - at_us);
+    local_health_record_delay(&d->local_health, t->now_us - at_us);
     propagate_lag(d);
-    local_health_round(&d->local_health, probed, missed);
+    local_health_on_round(&d->local_health, probed, missed);
     d->core->counts.doubt = d->local_health.score;
     if (4 * missed > probed)
         d->core->healthy_since_us = 0;
@@ -514,13 +518,13 @@ static void run_tick(struct detect *d, struct turn *t, kith_time at_us)
     probe_dead_member(d, t);
 }
 
-void detect_time(struct detect *d, struct turn *t)
+void detect_on_time(struct detect *d, struct turn *t)
 {
     struct timer timer;
     if (d->stale)
         refresh_subjects(d, t);
     while (timers_pop(&d->timers, t->now_us, &timer)) {
-        struct probe_state *w = probe_state_find(&d->watches, &timer.key);
+        struct probe_state *ps = probe_state_find(&d->watches, &timer.key);
         if (is_timer_obsolete(d, &timer))
             continue;
         if (timer.kind == TIMER_TICK)
@@ -528,34 +532,34 @@ void detect_time(struct detect *d, struct turn *t)
         else if (timer.kind == TIMER_FIRST_PROBE)
             send_first_probes(d, t);
         else if (timer.kind == TIMER_VERDICT)
-            on_verdict_timer(d, t, w);
+            on_verdict_timer(d, t, ps);
         else if (timer.kind == TIMER_QUORUM)
-            on_quorum_timer(d, t, w);
+            on_quorum_timer(d, t, ps);
         else
-            on_probe_timer(d, t, w);
+            on_probe_timer(d, t, ps);
     }
 }
 
 kith_time detect_deadline(const struct detect *d)
 {
-    return d->stale && d->entered ? 0 : timers_next(&d->timers);
+    return d->stale && d->started ? 0 : timers_next(&d->timers);
 }
 
-bool detect_suspects(const struct detect *d, const struct ulid *id)
+bool detect_is_suspected(const struct detect *d, const struct ulid *id)
 {
     struct probe_state_tree tree = d->watches;
-    const struct probe_state *w = probe_state_find(&tree, id);
-    return w && w->suspected;
+    const struct probe_state *ps = probe_state_find(&tree, id);
+    return ps && ps->suspected;
 }
 
 uint64_t detect_rtt_us(const struct detect *d, const struct ulid *id)
 {
     struct probe_state_tree tree = d->watches;
-    const struct probe_state *w = probe_state_find(&tree, id);
-    return w ? (uint64_t)w->srtt_us : 0;
+    const struct probe_state *ps = probe_state_find(&tree, id);
+    return ps ? (uint64_t)ps->srtt_us : 0;
 }
 
-kith_time detect_overload(const struct detect *d)
+kith_time detect_overload_us(const struct detect *d)
 {
     return local_health_overload(&d->local_health);
 }
@@ -575,17 +579,17 @@ bool detect_is_isolated(const struct detect *d)
 
 /* Starts anti-entropy if the digests differ and neither has changed since the previous ack. Rows in flight also
  * cause a mismatch, but not the same one twice. */
-static void compare_digests(struct detect *d, struct turn *t, struct probe_state *w,
+static void compare_digests(struct detect *d, struct turn *t, struct probe_state *ps,
                             uint64_t remote)
 {
     uint64_t local = state_digest(t->state);
-    if (local != remote && local == w->local_digest && remote == w->remote_digest &&
+    if (local != remote && local == ps->local_digest && remote == ps->remote_digest &&
         !core_is_surging(d->core, t->now_us)) {
         d->core->counts.repairs_asked++;
-        sync_with(d->core->sync, t, core_uri(d->core, &w->id, ADDR_ROLE_BULK));
+        sync_with(d->core->sync, t, core_member_uri(d->core, &ps->id, ADDR_ROLE_BULK));
     }
-    w->local_digest = local;
-    w->remote_digest = remote;
+    ps->local_digest = local;
+    ps->remote_digest = remote;
 }
 
 static void log_address_reuse(struct detect *d, struct turn *t, const struct incoming *in,
@@ -600,9 +604,9 @@ static void log_address_reuse(struct detect *d, struct turn *t, const struct inc
 static void check_address_reuse(struct detect *d, struct turn *t, const struct incoming *in,
                                 uint64_t nonce)
 {
-    for (struct probe_state *w = probe_state_first(&d->watches); w; w = probe_state_next(w)) {
-        if (probe_state_nonce_is_recent(w, nonce))
-            log_address_reuse(d, t, in, &w->id);
+    for (struct probe_state *ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps)) {
+        if (probe_state_nonce_is_recent(ps, nonce))
+            log_address_reuse(d, t, in, &ps->id);
     }
     /* The probe that notifies a member of its death has no nonce. */
     if (nonce != 0 && nonce == d->dead_nonce && !ulid_equal(&d->dead_probed, &in->who.id))
@@ -618,9 +622,9 @@ static void handle_ack(struct detect *d, struct turn *t, const struct incoming *
                            err.why);
         return;
     }
-    struct probe_state *w = probe_state_find(&d->watches, &in->who.id);
+    struct probe_state *ps = probe_state_find(&d->watches, &in->who.id);
     bool is_transport_probe = transports_on_ack(d->core->transports, t, in, &ack);
-    if (!w || (!is_transport_probe && !probe_state_nonce_is_recent(w, ack.nonce))) {
+    if (!ps || (!is_transport_probe && !probe_state_nonce_is_recent(ps, ack.nonce))) {
         if (is_transport_probe)
             return;
         check_address_reuse(d, t, in, ack.nonce);
@@ -630,24 +634,24 @@ static void handle_ack(struct detect *d, struct turn *t, const struct incoming *
     state_add_clock_sample(t->state, &in->who.id, ack.wall_ms);
     kith_time rtt_us = t->now_us - ack.sent_us;
     if (rtt_us >= 0 && rtt_us < ROUND_TRIP_MAX) {
-        if (w->base_us == 0)
+        if (ps->base_rtt_us == 0)
             record_first_ack(d, rtt_us);
-        bool established = ack.sent_us >= w->up_us;
-        probe_state_record_rtt(w, rtt_us > 0 ? rtt_us : 1, established);
+        bool established = ack.sent_us >= ps->connected_us;
+        probe_state_record_rtt(ps, rtt_us > 0 ? rtt_us : 1, established);
         if (established)
-            coordinates_on_ack(d->core->coordinates, t, &w->id, &ack, rtt_us > 0 ? rtt_us : 1);
-        core_record_rtt(d->core, &w->id, rtt_us > 0 ? rtt_us : 1);
-        core_record_delay(d->core, rtt_us > w->base_us + w->base_us / 2 + DELAY_OF_LOSS);
+            coordinates_on_ack(d->core->coordinates, t, &ps->id, &ack, rtt_us > 0 ? rtt_us : 1);
+        core_record_rtt(d->core, &ps->id, rtt_us > 0 ? rtt_us : 1);
+        core_record_delay(d->core, rtt_us > ps->base_rtt_us + ps->base_rtt_us / 2 + DELAY_OF_LOSS);
     }
-    w->down = false;
-    w->lag_us = ack.lag_ms * KITH_MS;
-    if (w->report_sent_us > 0) {
+    ps->disconnected = false;
+    ps->lag_us = ack.lag_ms * KITH_MS;
+    if (ps->report_sent_us > 0) {
         d->core->counts.suspicions_ended++;
-        failure_quorum_report(&d->failure_quorum, t, w, false);
+        failure_quorum_report(&d->failure_quorum, t, ps, false);
     }
-    clear_suspicion(d, w);
+    clear_suspicion(d, ps);
     drop_obsolete_timers(d);
-    compare_digests(d, t, w, ack.digest);
+    compare_digests(d, t, ps, ack.digest);
 }
 
 /* Applies another observer's failure report. This peer probes the member even if it is not one of its subjects,
@@ -656,25 +660,26 @@ static void apply_report(struct detect *d, struct turn *t, const struct incoming
                          const struct miss *m)
 {
     const struct member *about = members_get(d->core->members, &m->about);
-    if (!d->entered || !about || about->state != MEMBER_STATE_ALIVE || !about->row)
+    if (!d->started || !about || about->state != MEMBER_STATE_ALIVE || !about->row)
         return;
-    struct probe_state *w = probe_state_find(&d->watches, &m->about);
-    if (!w) {
-        w = probe_state_get(&d->watches, &m->about);
-        w->incarnation = about->incarnation;
-        update_observers(d, w, t->now_us);
+    struct probe_state *ps = probe_state_find(&d->watches, &m->about);
+    if (!ps) {
+        ps = probe_state_get_or_add(&d->watches, &m->about);
+        ps->incarnation = about->incarnation;
+        update_observers(d, ps, t->now_us);
     }
-    size_t before = failure_quorum_votes(w, t->now_us);
-    failure_quorum_on_report(&d->failure_quorum, t, in, m, w);
-    if (before < DETECT_CONFIRMED && failure_quorum_votes(w, t->now_us) >= DETECT_CONFIRMED)
-        detect_shorten_timeout(d, t, w);
-    if (m->missing && !w->subject) {
-        w->report_received_us = t->now_us;
-        if (w->unanswered_since_us == 0)
-            detect_probe(d, t, w);
+    size_t before = failure_quorum_votes(ps, t->now_us);
+    failure_quorum_on_report(&d->failure_quorum, t, in, m, ps);
+    if (before < DETECT_CONFIRM_VOTES &&
+        failure_quorum_votes(ps, t->now_us) >= DETECT_CONFIRM_VOTES)
+        detect_shorten_timeout(d, t, ps);
+    if (m->missing && !ps->subject) {
+        ps->report_received_us = t->now_us;
+        if (ps->unanswered_since_us == 0)
+            probe_member(d, t, ps);
     }
-    if (w->suspected)
-        check_quorum(d, t, w);
+    if (ps->suspected)
+        check_quorum(d, t, ps);
 }
 
 static void handle_report(struct detect *d, struct turn *t, const struct incoming *in)
@@ -706,36 +711,36 @@ bool detect_receive(struct detect *d, struct turn *t, const struct incoming *in)
 
 void detect_on_frame(struct detect *d, struct turn *t, const struct ulid *from, uint64_t route)
 {
-    struct probe_state *w = probe_state_find(&d->watches, from);
+    struct probe_state *ps = probe_state_find(&d->watches, from);
     d->core->last_contact_us = t->now_us;
-    if (w) {
-        w->last_contact_us = t->now_us;
-        w->from_previous_run = false;
+    if (ps) {
+        ps->last_contact_us = t->now_us;
+        ps->from_previous_run = false;
         if (route != 0)
-            w->route = route;
+            ps->route = route;
     }
     if (failure_quorum_is_isolated(&d->failure_quorum))
         failure_quorum_withdraw(&d->failure_quorum, t);
 }
 
-static bool has_usable_link(const struct probe_state *w)
+static bool has_usable_link(const struct probe_state *ps)
 {
-    return !w->suspected && (w->subject || w->route != 0);
+    return !ps->suspected && (ps->subject || ps->route != 0);
 }
 
 void detect_send_random(struct detect *d, struct turn *t, enum wire_kind kind, struct bytes payload,
                         size_t count)
 {
     size_t left = 0;
-    struct probe_state *w;
-    for (w = probe_state_first(&d->watches); w; w = probe_state_next(w))
-        left += has_usable_link(w);
+    struct probe_state *ps;
+    for (ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps))
+        left += has_usable_link(ps);
     /* Selects exactly `count` peers, or all if there are fewer (Knuth's selection sampling). */
-    for (w = probe_state_first(&d->watches); w && count > 0; w = probe_state_next(w)) {
-        if (!has_usable_link(w))
+    for (ps = probe_state_first(&d->watches); ps && count > 0; ps = probe_state_next(ps)) {
+        if (!has_usable_link(ps))
             continue;
         if (rng_below(t->rng, left--) < count) {
-            failure_quorum_send(&d->failure_quorum, t, w, kind, payload);
+            failure_quorum_send(&d->failure_quorum, t, ps, kind, payload);
             count--;
         }
     }

@@ -28,14 +28,14 @@ struct detect;
 struct detect *detect_new(struct core *core);
 void detect_free(struct detect *d);
 
-void detect_enter(struct detect *d, struct turn *t); /* on joining; schedules the first tick */
+void detect_on_join(struct detect *d, struct turn *t); /* on joining; schedules the first tick */
 /* Call when the row or state of any member changes, including this peer. */
-void detect_member(struct detect *d, struct turn *t, const struct ulid *id);
-void detect_link(struct detect *d, struct turn *t, const struct event_link *link);
+void detect_on_member(struct detect *d, struct turn *t, const struct ulid *id);
+void detect_on_link(struct detect *d, struct turn *t, const struct event_link *link);
 
 /* Call at the start of each step. Detects a pause of this process. */
-void detect_wake(struct detect *d, struct turn *t);
-void detect_sample(struct detect *d, const struct event_sample *sample);
+void detect_check_pause(struct detect *d, struct turn *t);
+void detect_on_sample(struct detect *d, const struct event_sample *sample);
 /* Call for each authenticated frame from another member, before processing its payload. `route` is the reply route
  * of a probe, and 0 for other frames. */
 void detect_on_frame(struct detect *d, struct turn *t, const struct ulid *from, uint64_t route);
@@ -46,12 +46,12 @@ bool detect_receive(struct detect *d, struct turn *t, const struct incoming *in)
 void detect_send_random(struct detect *d, struct turn *t, enum wire_kind kind, struct bytes payload,
                         size_t count);
 
-void detect_time(struct detect *d, struct turn *t);
+void detect_on_time(struct detect *d, struct turn *t);
 kith_time detect_deadline(const struct detect *d);
 
-bool detect_suspects(const struct detect *d, const struct ulid *id);
+bool detect_is_suspected(const struct detect *d, const struct ulid *id);
 uint64_t detect_rtt_us(const struct detect *d, const struct ulid *id); /* 0 if not measured */
-kith_time detect_overload(const struct detect *d);                     /* local_health_overload() */
+kith_time detect_overload_us(const struct detect *d);                  /* local_health_overload() */
 bool detect_is_isolated(const struct detect *d); /* see failure_quorum_is_isolated() */
 
 #endif

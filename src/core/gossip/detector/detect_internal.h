@@ -7,7 +7,7 @@
 #include "lib/base/timers.h"
 
 /* When this many other observers suspect the member too, local health no longer extends its timeout. */
-#define DETECT_CONFIRMED 3
+#define DETECT_CONFIRM_VOTES 3
 
 enum detect_timer { TIMER_TICK, TIMER_FIRST_PROBE, TIMER_PROBE, TIMER_QUORUM, TIMER_VERDICT };
 
@@ -22,7 +22,7 @@ struct detect {
     struct ulid dead_probed; /* the dead member that was probed last */
     uint64_t dead_nonce;
     uint32_t generation;
-    bool entered;
+    bool started;
     bool stale; /* the ring has changed, so the subjects (observed members) must be recomputed */
     bool member_removed;        /* that change removed a member */
     bool first_probe_armed;     /* TIMER_FIRST_PROBE is set */
@@ -33,9 +33,9 @@ struct detect {
 };
 
 /* Sets the member's probe timer to `due_us`, replacing any earlier timer. */
-void detect_arm(struct detect *d, struct probe_state *w, kith_time due_us);
+void detect_arm_timer(struct detect *d, struct probe_state *ps, kith_time due_us);
 /* Re-arms the probe timer without the local health multiplier, once other observers confirm the failure. The timer
  * stays in place even if they later retract. */
-void detect_shorten_timeout(struct detect *d, struct turn *t, struct probe_state *w);
+void detect_shorten_timeout(struct detect *d, struct turn *t, struct probe_state *ps);
 
 #endif

@@ -27,7 +27,7 @@
 
 size_t failure_quorum_size(size_t observers, size_t left)
 {
-    size_t all = observers > FAILURE_QUORUM_ALL && left < observers ? FAILURE_QUORUM_LEFT
+    size_t all = observers > FAILURE_QUORUM_ALL && left < observers ? FAILURE_QUORUM_REDUCED
                                                                     : FAILURE_QUORUM_ALL;
     size_t proportional = (7 * left + 9) / 10;
     size_t minimum = left < all ? left : all;
@@ -36,38 +36,38 @@ size_t failure_quorum_size(size_t observers, size_t left)
 
 static bool is_silent(const struct failure_quorum *q, const struct ulid *id, kith_time now_us)
 {
-    const struct probe_state *w = probe_state_find(q->watches, id);
-    if (!w)
+    const struct probe_state *ps = probe_state_find(q->watches, id);
+    if (!ps)
         return false;
-    if (w->subject)
-        return w->suspected;
+    if (ps->subject)
+        return ps->suspected;
     /* An overloaded host probes less often, and its probes are delayed too. */
-    return now_us - w->last_contact_us >=
-           (q->core->wan ? SILENT_WAN : SILENT_LAN) + q->core->allowance_us;
+    return now_us - ps->last_contact_us >=
+           (q->core->wan ? SILENT_WAN : SILENT_LAN) + q->core->extra_timeout_us;
 }
 
 void failure_quorum_send(const struct failure_quorum *q, struct turn *t,
-                         const struct probe_state *w, enum wire_kind kind, struct bytes payload)
+                         const struct probe_state *ps, enum wire_kind kind, struct bytes payload)
 {
-    if (w->subject) {
-        struct bytes uri = core_uri(q->core, &w->id, ADDR_ROLE_PROBE);
+    if (ps->subject) {
+        struct bytes uri = core_member_uri(q->core, &ps->id, ADDR_ROLE_PROBE);
         if (uri.len > 0)
             post_send(t->post, t->out, uri, kind, payload, /* correlation= */ 0);
-    } else if (w->route != 0 && !is_silent(q, &w->id, t->now_us)) {
-        post_reply(t->post, t->out, w->route, kind, payload, /* correlation= */ 0);
+    } else if (ps->route != 0 && !is_silent(q, &ps->id, t->now_us)) {
+        post_reply(t->post, t->out, ps->route, kind, payload, /* correlation= */ 0);
     }
 }
 
 /* Opens a connection if the recipient is not a subject and has never probed this peer. */
-static void send_miss(struct failure_quorum *q, struct turn *t, const struct ulid *to,
-                      struct bytes payload)
+static void send_report(struct failure_quorum *q, struct turn *t, const struct ulid *to,
+                        struct bytes payload)
 {
-    const struct probe_state *w = probe_state_find(q->watches, to);
-    if (w && (w->subject || w->route != 0)) {
-        failure_quorum_send(q, t, w, WIRE_MISS, payload);
+    const struct probe_state *ps = probe_state_find(q->watches, to);
+    if (ps && (ps->subject || ps->route != 0)) {
+        failure_quorum_send(q, t, ps, WIRE_MISS, payload);
         return;
     }
-    struct bytes uri = core_uri(q->core, to, ADDR_ROLE_PROBE);
+    struct bytes uri = core_member_uri(q->core, to, ADDR_ROLE_PROBE);
     if (uri.len > 0)
         post_send(t->post, t->out, uri, WIRE_MISS, payload, /* correlation= */ 0);
 }
@@ -78,23 +78,23 @@ static bool reports_failure(const struct observer_slot *s, kith_time now_us)
     return s->report == OBSERVED_FAILED && now_us - s->reported_us < ttl_us;
 }
 
-void failure_quorum_report(struct failure_quorum *q, struct turn *t, struct probe_state *w,
+void failure_quorum_report(struct failure_quorum *q, struct turn *t, struct probe_state *ps,
                            bool missing)
 {
     struct ulid others[RINGS_OBSERVERS];
     struct miss m = {
-        .about = w->id, .incarnation = w->incarnation, .missing = missing, .others = others};
-    for (size_t i = 0; missing && i < w->observers_n; i++) {
-        const struct observer_slot *s = &w->observers[i];
+        .about = ps->id, .incarnation = ps->incarnation, .missing = missing, .others = others};
+    for (size_t i = 0; missing && i < ps->observers_n; i++) {
+        const struct observer_slot *s = &ps->observers[i];
         if (reports_failure(s, t->now_us) && !s->relayed &&
             t->now_us - s->reported_us < RELAYED_MAX_AGE)
             others[m.others_n++] = s->id;
     }
     struct buf payload = {0};
     miss_encode(&payload, &m);
-    for (size_t i = 0; i < w->observers_n; i++)
-        send_miss(q, t, &w->observers[i].id, buf_bytes(&payload));
-    w->report_sent_us = missing ? t->now_us : 0;
+    for (size_t i = 0; i < ps->observers_n; i++)
+        send_report(q, t, &ps->observers[i].id, buf_bytes(&payload));
+    ps->report_sent_us = missing ? t->now_us : 0;
     buf_deinit(&payload);
 }
 
@@ -115,26 +115,26 @@ static void record_relayed_report(struct observer_slot *observer, kith_time now_
 }
 
 void failure_quorum_on_report(struct failure_quorum *q, struct turn *t, const struct incoming *in,
-                              const struct miss *m, struct probe_state *w)
+                              const struct miss *m, struct probe_state *ps)
 {
-    struct observer_slot *observer = probe_state_find_observer(w, &in->who.id);
+    struct observer_slot *observer = probe_state_find_observer(ps, &in->who.id);
     q->core->counts.reports_received++;
-    if (!observer || m->incarnation != w->incarnation)
+    if (!observer || m->incarnation != ps->incarnation)
         return;
     observer->report = m->missing ? OBSERVED_FAILED : OBSERVED_ALIVE;
     observer->reported_us = t->now_us;
     observer->relayed = false;
     for (uint32_t i = 0; m->missing && i < m->others_n; i++)
-        record_relayed_report(probe_state_find_observer(w, &m->others[i]), t->now_us);
+        record_relayed_report(probe_state_find_observer(ps, &m->others[i]), t->now_us);
 }
 
 /* Counts the observers that cannot vote: they are silent, or are too new to have probed long enough. */
-static size_t count_excluded(const struct failure_quorum *q, const struct probe_state *w,
+static size_t count_excluded(const struct failure_quorum *q, const struct probe_state *ps,
                              kith_time now_us)
 {
     size_t silent = 0, young = 0;
-    for (size_t i = 0; i < w->observers_n; i++) {
-        const struct observer_slot *s = &w->observers[i];
+    for (size_t i = 0; i < ps->observers_n; i++) {
+        const struct observer_slot *s = &ps->observers[i];
         if (reports_failure(s, now_us))
             continue;
         if (is_silent(q, &s->id, now_us))
@@ -145,60 +145,60 @@ static size_t count_excluded(const struct failure_quorum *q, const struct probe_
     return silent + (young < YOUNG_MAX ? young : YOUNG_MAX);
 }
 
-size_t failure_quorum_votes(const struct probe_state *w, kith_time now_us)
+size_t failure_quorum_votes(const struct probe_state *ps, kith_time now_us)
 {
     size_t n = 0;
-    for (size_t i = 0; i < w->observers_n; i++)
-        n += reports_failure(&w->observers[i], now_us);
+    for (size_t i = 0; i < ps->observers_n; i++)
+        n += reports_failure(&ps->observers[i], now_us);
     return n;
 }
 
-static size_t count_agree(const struct probe_state *w, kith_time now_us)
+static size_t count_agreeing(const struct probe_state *ps, kith_time now_us)
 {
-    return 1 + failure_quorum_votes(w, now_us); /* including this peer */
+    return 1 + failure_quorum_votes(ps, now_us); /* including this peer */
 }
 
 /* Whether no frames arrive at all. This peer then decides alone, and keeps its verdicts local. */
 static bool has_lost_contact(const struct failure_quorum *q, const struct turn *t)
 {
     return t->now_us - q->core->last_contact_us >=
-           (ISOLATED_AFTER << (2 * q->withdrawals)) + q->core->allowance_us;
+           (ISOLATED_AFTER << (2 * q->withdrawals)) + q->core->extra_timeout_us;
 }
 
 static bool has_quorum(const struct failure_quorum *q, const struct turn *t,
-                       const struct probe_state *w)
+                       const struct probe_state *ps)
 {
-    size_t observers = w->observers_n + 1;
-    size_t agree = count_agree(w, t->now_us);
-    size_t excluded = count_excluded(q, w, t->now_us);
+    size_t observers = ps->observers_n + 1;
+    size_t agree = count_agreeing(ps, t->now_us);
+    size_t excluded = count_excluded(q, ps, t->now_us);
     if (agree >= failure_quorum_size(observers, observers))
         return true;
     if (agree < 2)
-        return q->unconfirmed_n < FAILURE_QUORUM_PRIVATE_MAX && has_lost_contact(q, t);
+        return q->unconfirmed_n < FAILURE_QUORUM_LOCAL_MAX && has_lost_contact(q, t);
     return agree >= failure_quorum_size(observers, observers - excluded);
 }
 
 /* One stagger interval for each agreeing observer that precedes this peer on the ring. */
-static kith_time verdict_delay(const struct failure_quorum *q, const struct probe_state *w,
+static kith_time verdict_delay(const struct failure_quorum *q, const struct probe_state *ps,
                                kith_time now_us)
 {
     struct ulid observers[RINGS_OBSERVERS];
-    size_t n = rings_observers(q->rings, &w->id, observers);
+    size_t n = rings_list_observers(q->rings, &ps->id, observers);
     kith_time rank = 0;
     for (size_t i = 0; i < n && !ulid_equal(&observers[i], &q->core->self); i++) {
-        for (size_t k = 0; k < w->observers_n; k++)
-            rank += ulid_equal(&w->observers[k].id, &observers[i]) &&
-                    reports_failure(&w->observers[k], now_us);
+        for (size_t k = 0; k < ps->observers_n; k++)
+            rank += ulid_equal(&ps->observers[k].id, &observers[i]) &&
+                    reports_failure(&ps->observers[k], now_us);
     }
     return rank * (q->core->wan ? STAGGER_WAN : STAGGER_LAN);
 }
 
 kith_time failure_quorum_evaluate(const struct failure_quorum *q, const struct turn *t,
-                                  const struct probe_state *w)
+                                  const struct probe_state *ps)
 {
-    if (!w->subject || !w->suspected || !core_alive(q->core, &w->id) || !has_quorum(q, t, w))
+    if (!ps->subject || !ps->suspected || !core_is_alive(q->core, &ps->id) || !has_quorum(q, t, ps))
         return -1;
-    return verdict_delay(q, w, t->now_us);
+    return verdict_delay(q, ps, t->now_us);
 }
 
 static int put_verdict(struct turn *t, const struct ulid *id, uint64_t incarnation,
@@ -213,28 +213,28 @@ static int put_verdict(struct turn *t, const struct ulid *id, uint64_t incarnati
 }
 
 void failure_quorum_declare_dead(struct failure_quorum *q, struct turn *t,
-                                 const struct probe_state *w)
+                                 const struct probe_state *ps)
 {
     struct ulid agree[RINGS_OBSERVERS + 1] = {q->core->self};
     uint32_t n = 1;
-    for (size_t i = 0; i < w->observers_n; i++) {
-        if (reports_failure(&w->observers[i], t->now_us))
-            agree[n++] = w->observers[i].id;
+    for (size_t i = 0; i < ps->observers_n; i++) {
+        if (reports_failure(&ps->observers[i], t->now_us))
+            agree[n++] = ps->observers[i].id;
     }
     bool alone = n == 1;
     struct verdict_row row = {
         .observers = agree,
         .observers_n = n,
         .at_ms = t->wall_us / KITH_MS,
-        .reason = bytes_str(w->down ? "its connections closed and it does not answer"
-                                    : "it does not answer"),
+        .reason = bytes_str(ps->disconnected ? "its connections closed and it does not answer"
+                                             : "it does not answer"),
     };
-    if (put_verdict(t, &w->id, w->incarnation, &row) != 0)
+    if (put_verdict(t, &ps->id, ps->incarnation, &row) != 0)
         return;
     q->core->counts.verdicts_written++;
-    if (alone && !w->down && q->unconfirmed_n < FAILURE_QUORUM_PRIVATE_MAX) {
-        q->unconfirmed[q->unconfirmed_n].id = w->id;
-        q->unconfirmed[q->unconfirmed_n++].incarnation = w->incarnation;
+    if (alone && !ps->disconnected && q->unconfirmed_n < FAILURE_QUORUM_LOCAL_MAX) {
+        q->unconfirmed[q->unconfirmed_n].id = ps->id;
+        q->unconfirmed[q->unconfirmed_n++].incarnation = ps->incarnation;
     }
 }
 

@@ -10,7 +10,7 @@
  *
  * Silent observers are excluded. Otherwise a host whose observers died or were partitioned with it would never be
  * detected. An observer that replaces a dead one is also excluded for its first seconds. If some of more than
- * FAILURE_QUORUM_ALL observers are excluded, the minimum drops to FAILURE_QUORUM_LEFT (5 of 6, 5 of 7), because any
+ * FAILURE_QUORUM_ALL observers are excluded, the minimum drops to FAILURE_QUORUM_REDUCED (5 of 6, 5 of 7), because any
  * remaining observer may be waiting for a lost packet. One observer is never enough while any other peer is reachable.
  * The first of the agreeing observers writes one verdict row, and the others wait briefly for it.
  *
@@ -21,12 +21,12 @@
 #include "core/gossip/detector/probe_state.h"
 
 /* Max verdicts that this peer decides alone, and remembers in order to withdraw them. */
-#define FAILURE_QUORUM_PRIVATE_MAX 256
+#define FAILURE_QUORUM_LOCAL_MAX 256
 /* Up to this many observers must be unanimous. Under packet loss, four of five gives false positives. */
 #define FAILURE_QUORUM_ALL 6
 /* Replaces FAILURE_QUORUM_ALL when some of a larger set of observers are excluded. With 30 % loss, 2 % of the
  * observers suspect a live member at any time, so five hardly ever do so together. */
-#define FAILURE_QUORUM_LEFT 5
+#define FAILURE_QUORUM_REDUCED 5
 
 struct failure_quorum {
     struct core *core;
@@ -35,7 +35,7 @@ struct failure_quorum {
     struct {
         struct ulid id;
         uint64_t incarnation;
-    } unconfirmed[FAILURE_QUORUM_PRIVATE_MAX];
+    } unconfirmed[FAILURE_QUORUM_LOCAL_MAX];
     uint32_t unconfirmed_n;
     unsigned withdrawals; /* recent withdrawals; reset after a minute of good local health */
 };
@@ -46,22 +46,22 @@ size_t failure_quorum_size(size_t observers, size_t left);
 /* Sends to a watched member on an existing probe connection: outbound for a subject (a member that this peer
  * observes), otherwise inbound. */
 void failure_quorum_send(const struct failure_quorum *q, struct turn *t,
-                         const struct probe_state *w, enum wire_kind kind, struct bytes payload);
+                         const struct probe_state *ps, enum wire_kind kind, struct bytes payload);
 /* Reports to the other observers that the member is suspected, or no longer is. */
-void failure_quorum_report(struct failure_quorum *q, struct turn *t, struct probe_state *w,
+void failure_quorum_report(struct failure_quorum *q, struct turn *t, struct probe_state *ps,
                            bool missing);
 /* Records another observer's failure report, the message `miss`. */
 void failure_quorum_on_report(struct failure_quorum *q, struct turn *t, const struct incoming *in,
-                              const struct miss *m, struct probe_state *w);
+                              const struct miss *m, struct probe_state *ps);
 /* The number of other observers that currently suspect the member. */
-size_t failure_quorum_votes(const struct probe_state *w, kith_time now_us);
+size_t failure_quorum_votes(const struct probe_state *ps, kith_time now_us);
 /* Returns -1 if there is no quorum. Otherwise returns how long this peer should wait for another observer to write
  * the verdict. */
 kith_time failure_quorum_evaluate(const struct failure_quorum *q, const struct turn *t,
-                                  const struct probe_state *w);
+                                  const struct probe_state *ps);
 /* Writes the verdict that the member is dead. */
 void failure_quorum_declare_dead(struct failure_quorum *q, struct turn *t,
-                                 const struct probe_state *w);
+                                 const struct probe_state *ps);
 
 /* Call when a frame arrives after isolation. Withdraws the verdicts that this peer decided alone, except for members
  * whose connection had closed. */

@@ -41,32 +41,32 @@
 
 struct local_health { /* valid when zeroed */
     kith_time grace_until_us;
-    kith_time late_us; /* how late the previous round started */
+    kith_time last_delay_us; /* how late the previous round started */
     kith_time lag_us;
     unsigned score; /* 0 is healthy */
 };
 
 /* Call at the start of each step, with the requested deadline as `due_us`. Returns true after a pause; the caller
  * must then discard its missed probes. */
-bool local_health_wake(struct local_health *s, kith_time now_us, kith_time due_us);
-bool local_health_in_grace(const struct local_health *s, kith_time now_us);
+bool local_health_check_pause(struct local_health *h, kith_time now_us, kith_time due_us);
+bool local_health_in_grace(const struct local_health *h, kith_time now_us);
 
 /* Call once per round, with the number of probed members and of those that are overdue. */
-void local_health_round(struct local_health *s, size_t probed, size_t missed);
+void local_health_on_round(struct local_health *h, size_t probed, size_t missed);
 /* Call once per round, with the delay of its start. */
-void local_health_late(struct local_health *s, kith_time late_us);
+void local_health_record_delay(struct local_health *h, kith_time late_us);
 /* Call with each host sample. `tasks` is the number of runnable tasks per CPU. */
-void local_health_run_queue(struct local_health *s, uint16_t tasks);
+void local_health_on_run_queue(struct local_health *h, uint16_t tasks);
 /* The lag to report to observers; 0 if it is noise. */
-kith_time local_health_lag(const struct local_health *s);
+kith_time local_health_lag(const struct local_health *h);
 /* The lag of an overloaded host, else 0. */
-kith_time local_health_overload(const struct local_health *s);
+kith_time local_health_overload(const struct local_health *h);
 /* The timeout extension for a given lag. */
-kith_time local_health_allowance(kith_time lag_us);
+kith_time local_health_extra_timeout(kith_time lag_us);
 /* The min interval between two probes of a member. Probing much more often than the timeout detects nothing sooner,
  * and uses scarce CPU time. */
-kith_time local_health_probe_gap(const struct local_health *s);
+kith_time local_health_probe_gap(const struct local_health *h);
 /* Applies the local health multiplier to a timeout. */
-kith_time local_health_stretch(const struct local_health *s, kith_time timeout_us);
+kith_time local_health_scale_timeout(const struct local_health *h, kith_time timeout_us);
 
 #endif

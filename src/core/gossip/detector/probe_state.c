@@ -18,15 +18,15 @@ struct probe_state *probe_state_find(struct probe_state_tree *tree, const struct
     return TREE_FIND(probe_state_tree, tree, &key);
 }
 
-struct probe_state *probe_state_get(struct probe_state_tree *tree, const struct ulid *id)
+struct probe_state *probe_state_get_or_add(struct probe_state_tree *tree, const struct ulid *id)
 {
-    struct probe_state *w = probe_state_find(tree, id);
-    if (!w) {
-        w = mem_alloc(sizeof(*w));
-        w->id = *id;
-        TREE_INSERT(probe_state_tree, tree, w);
+    struct probe_state *ps = probe_state_find(tree, id);
+    if (!ps) {
+        ps = mem_alloc(sizeof(*ps));
+        ps->id = *id;
+        TREE_INSERT(probe_state_tree, tree, ps);
     }
-    return w;
+    return ps;
 }
 
 struct probe_state *probe_state_first(struct probe_state_tree *tree)
@@ -34,98 +34,98 @@ struct probe_state *probe_state_first(struct probe_state_tree *tree)
     return TREE_FIRST(probe_state_tree, tree);
 }
 
-struct probe_state *probe_state_next(struct probe_state *w)
+struct probe_state *probe_state_next(struct probe_state *ps)
 {
-    return TREE_NEXT(probe_state_tree, /* tree= */ NULL, w);
+    return TREE_NEXT(probe_state_tree, /* tree= */ NULL, ps);
 }
 
-void probe_state_drop(struct probe_state_tree *tree, struct probe_state *w)
+void probe_state_drop(struct probe_state_tree *tree, struct probe_state *ps)
 {
-    TREE_REMOVE(probe_state_tree, tree, w);
-    mem_free(w);
+    TREE_REMOVE(probe_state_tree, tree, ps);
+    mem_free(ps);
 }
 
 void probe_state_clear(struct probe_state_tree *tree)
 {
-    struct probe_state *w;
-    while ((w = probe_state_first(tree)))
-        probe_state_drop(tree, w);
+    struct probe_state *ps;
+    while ((ps = probe_state_first(tree)))
+        probe_state_drop(tree, ps);
 }
 
-void probe_state_clear_suspicion(struct probe_state *w)
+void probe_state_clear_suspicion(struct probe_state *ps)
 {
-    w->unanswered_since_us = 0;
-    w->suspected = false;
-    w->report_sent_us = 0;
-    w->verdict_pending = false;
+    ps->unanswered_since_us = 0;
+    ps->suspected = false;
+    ps->report_sent_us = 0;
+    ps->verdict_pending = false;
 }
 
-void probe_state_clear_reports(struct probe_state *w)
+void probe_state_clear_reports(struct probe_state *ps)
 {
-    for (size_t i = 0; i < w->observers_n; i++)
-        w->observers[i].report = OBSERVED_NOTHING;
+    for (size_t i = 0; i < ps->observers_n; i++)
+        ps->observers[i].report = OBSERVED_NOTHING;
 }
 
-struct observer_slot *probe_state_find_observer(struct probe_state *w, const struct ulid *observer)
+struct observer_slot *probe_state_find_observer(struct probe_state *ps, const struct ulid *observer)
 {
-    for (size_t i = 0; i < w->observers_n; i++) {
-        if (ulid_equal(&w->observers[i].id, observer))
-            return &w->observers[i];
+    for (size_t i = 0; i < ps->observers_n; i++) {
+        if (ulid_equal(&ps->observers[i].id, observer))
+            return &ps->observers[i];
     }
     return NULL;
 }
 
-void probe_state_set_observers(struct probe_state *w, const struct ulid *observers, size_t n,
+void probe_state_set_observers(struct probe_state *ps, const struct ulid *observers, size_t n,
                                const struct ulid *self, kith_time now_us)
 {
-    kith_time since_us = w->observers_n > 0 ? now_us : 0;
+    kith_time since_us = ps->observers_n > 0 ? now_us : 0;
     struct observer_slot slots[RINGS_OBSERVERS];
     size_t slots_n = 0;
     for (size_t i = 0; i < n; i++) {
         if (ulid_equal(&observers[i], self))
             continue;
-        const struct observer_slot *existing = probe_state_find_observer(w, &observers[i]);
+        const struct observer_slot *existing = probe_state_find_observer(ps, &observers[i]);
         slots[slots_n++] =
             existing ? *existing : (struct observer_slot){.id = observers[i], .since_us = since_us};
     }
     for (size_t i = 0; i < slots_n; i++)
-        w->observers[i] = slots[i];
-    w->observers_n = slots_n;
+        ps->observers[i] = slots[i];
+    ps->observers_n = slots_n;
 }
 
-void probe_state_record_rtt(struct probe_state *w, kith_time rtt_us, bool established)
+void probe_state_record_rtt(struct probe_state *ps, kith_time rtt_us, bool established)
 {
     /* A slowly rising minimum. Even under 30 % loss, half of the acks arrive without delay. */
-    if (w->base_us == 0 || rtt_us < w->base_us)
-        w->base_us = rtt_us;
+    if (ps->base_rtt_us == 0 || rtt_us < ps->base_rtt_us)
+        ps->base_rtt_us = rtt_us;
     else
-        w->base_us += (rtt_us - w->base_us) / BASE_SMOOTHING;
+        ps->base_rtt_us += (rtt_us - ps->base_rtt_us) / BASE_SMOOTHING;
     if (!established)
         return;
-    if (w->srtt_us == 0) {
-        w->srtt_us = rtt_us;
-        w->rttvar_us = rtt_us / 2;
+    if (ps->srtt_us == 0) {
+        ps->srtt_us = rtt_us;
+        ps->rttvar_us = rtt_us / 2;
         return;
     }
-    kith_time deviation_us = rtt_us > w->srtt_us ? rtt_us - w->srtt_us : w->srtt_us - rtt_us;
-    w->rttvar_us += (deviation_us - w->rttvar_us) / 4;
-    w->srtt_us += (rtt_us - w->srtt_us) / 8;
+    kith_time deviation_us = rtt_us > ps->srtt_us ? rtt_us - ps->srtt_us : ps->srtt_us - rtt_us;
+    ps->rttvar_us += (deviation_us - ps->rttvar_us) / 4;
+    ps->srtt_us += (rtt_us - ps->srtt_us) / 8;
 }
 
-kith_time probe_state_timeout(const struct probe_state *w, kith_time floor_us)
+kith_time probe_state_timeout(const struct probe_state *ps, kith_time floor_us)
 {
-    if (w->base_us == 0)
+    if (ps->base_rtt_us == 0)
         return PROBE_STATE_TIMEOUT_FIRST * floor_us;
-    kith_time near_us = kith_time_min(floor_us + 4 * w->base_us, 2 * floor_us);
-    kith_time far_us = floor_us + 2 * w->base_us;
+    kith_time near_us = kith_time_min(floor_us + 4 * ps->base_rtt_us, 2 * floor_us);
+    kith_time far_us = floor_us + 2 * ps->base_rtt_us;
     return near_us > far_us ? near_us : far_us;
 }
 
-bool probe_state_nonce_is_recent(const struct probe_state *w, uint64_t nonce)
+bool probe_state_nonce_is_recent(const struct probe_state *ps, uint64_t nonce)
 {
-    uint32_t n = w->probes < PROBE_STATE_NONCES ? w->probes : PROBE_STATE_NONCES;
+    uint32_t n = ps->probes < PROBE_STATE_NONCES ? ps->probes : PROBE_STATE_NONCES;
     for (uint32_t i = 0; i < n; i++) {
-        if (w->nonces[i] == nonce)
+        if (ps->nonces[i] == nonce)
             return true;
     }
     return false;

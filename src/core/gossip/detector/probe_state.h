@@ -33,8 +33,8 @@ struct probe_state {
     uint64_t route;            /* reply route of its latest probe; 0 if it never sent one */
     bool subject;              /* this peer is one of its observers */
     bool co_observer;          /* it also observes one of this peer's subjects */
-    bool down;                 /* the probe connection has closed and not reopened */
-    kith_time up_us;           /* when the probe connection opened; 0 if unknown */
+    bool disconnected;         /* the probe connection has closed and not reopened */
+    kith_time connected_us;    /* when the probe connection opened; 0 if unknown */
     bool from_previous_run;    /* known from a previous run, with no contact since */
     uint64_t incarnation;      /* the fields below refer to this incarnation */
     kith_time unanswered_since_us;       /* send time of the oldest outstanding probe, or 0 */
@@ -47,7 +47,7 @@ struct probe_state {
     kith_time report_sent_us;     /* when this peer last sent a failure report, or 0 */
     bool verdict_pending;         /* quorum reached; the verdict timer is running */
     kith_time srtt_us, rttvar_us; /* 0 if not measured */
-    kith_time base_us;            /* round trip without loss and queueing; 0 if not measured */
+    kith_time base_rtt_us;        /* round trip without loss and queueing; 0 if not measured */
     kith_time lag_us;             /* CPU lag in its last ack (local_health.h) */
     uint64_t remote_digest, local_digest;            /* state digests at its last ack */
     struct observer_slot observers[RINGS_OBSERVERS]; /* its other observers */
@@ -58,30 +58,31 @@ TREE_HEAD(probe_state_tree, probe_state);
 
 /* NULL if absent. */
 struct probe_state *probe_state_find(struct probe_state_tree *tree, const struct ulid *id);
-struct probe_state *probe_state_get(struct probe_state_tree *tree, const struct ulid *id);
+struct probe_state *probe_state_get_or_add(struct probe_state_tree *tree, const struct ulid *id);
 struct probe_state *probe_state_first(struct probe_state_tree *tree);
-struct probe_state *probe_state_next(struct probe_state *w);
-void probe_state_drop(struct probe_state_tree *tree, struct probe_state *w);
+struct probe_state *probe_state_next(struct probe_state *ps);
+void probe_state_drop(struct probe_state_tree *tree, struct probe_state *ps);
 void probe_state_clear(struct probe_state_tree *tree);
 
 /* Clears the outstanding probe and any suspicion. */
-void probe_state_clear_suspicion(struct probe_state *w);
+void probe_state_clear_suspicion(struct probe_state *ps);
 /* Discards the other observers' reports, after the incarnation has changed. */
-void probe_state_clear_reports(struct probe_state *w);
+void probe_state_clear_reports(struct probe_state *ps);
 /* Replaces the list of observers, omitting `self`. Observers that remain keep their reports. */
-void probe_state_set_observers(struct probe_state *w, const struct ulid *observers, size_t n,
+void probe_state_set_observers(struct probe_state *ps, const struct ulid *observers, size_t n,
                                const struct ulid *self, kith_time now_us);
 /* NULL if absent. */
-struct observer_slot *probe_state_find_observer(struct probe_state *w, const struct ulid *observer);
+struct observer_slot *probe_state_find_observer(struct probe_state *ps,
+                                                const struct ulid *observer);
 
 /* Records a round trip. `established`: the connection was open when the probe was sent. Other samples include
  * connection setup, and are excluded from the smoothed value. */
-void probe_state_record_rtt(struct probe_state *w, kith_time rtt_us, bool established);
+void probe_state_record_rtt(struct probe_state *ps, kith_time rtt_us, bool established);
 /* The timeout before a member is suspected: the floor plus four round trips, which covers two TCP retransmissions in
  * each direction. It is capped at twice the floor, but is at least the floor plus two round trips. An unmeasured
  * member may be distant and need a connection, so it gets PROBE_STATE_TIMEOUT_FIRST times the floor. */
 #define PROBE_STATE_TIMEOUT_FIRST 3
-kith_time probe_state_timeout(const struct probe_state *w, kith_time floor_us);
-bool probe_state_nonce_is_recent(const struct probe_state *w, uint64_t nonce);
+kith_time probe_state_timeout(const struct probe_state *ps, kith_time floor_us);
+bool probe_state_nonce_is_recent(const struct probe_state *ps, uint64_t nonce);
 
 #endif

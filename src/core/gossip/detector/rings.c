@@ -38,7 +38,7 @@ static uint64_t mix_hash(uint64_t z)
     return z ^ (z >> 31);
 }
 
-static uint64_t big_endian(const uint8_t b[8])
+static uint64_t read_be64(const uint8_t b[8])
 {
     uint64_t v = 0;
     for (int i = 0; i < 8; i++)
@@ -48,8 +48,8 @@ static uint64_t big_endian(const uint8_t b[8])
 
 static uint64_t hash_of(const struct ulid *id)
 {
-    return mix_hash(mix_hash(big_endian(id->b) + UINT64_C(0x9e3779b97f4a7c15)) ^
-                    big_endian(id->b + 8));
+    return mix_hash(mix_hash(read_be64(id->b) + UINT64_C(0x9e3779b97f4a7c15)) ^
+                    read_be64(id->b + 8));
 }
 
 static bool sorts_before(const struct ulid *a, const struct ulid *b, uint64_t hash_b)
@@ -127,19 +127,19 @@ static void remove_member(struct rings *r, const struct ulid *id)
     memmove(r->ring + i, r->ring + i + 1, (--r->count - i) * sizeof(struct ulid *));
 }
 
-bool rings_set(struct rings *r, const struct ulid *id, bool in)
+bool rings_set_member(struct rings *r, const struct ulid *id, bool present)
 {
     if ((sorted_contains(r->ring, r->count, id) || sorted_contains(r->pending, r->pending_n, id)) ==
-        in)
+        present)
         return false;
-    if (in)
+    if (present)
         insert_member(r, id);
     else
         remove_member(r, id);
     return true;
 }
 
-size_t rings_wanted(size_t members)
+size_t rings_observer_count(size_t members)
 {
     size_t k = members / RINGS_PER_OBSERVER;
     if (k < RINGS_OBSERVERS_MIN)
@@ -147,7 +147,7 @@ size_t rings_wanted(size_t members)
     return k < RINGS_OBSERVERS ? k : RINGS_OBSERVERS;
 }
 
-uint32_t rings_arc(const struct rings *r, const struct ulid *id)
+uint32_t rings_arc_start(const struct rings *r, const struct ulid *id)
 {
     uint32_t within_arc = UINT32_MAX;
 
@@ -165,10 +165,11 @@ static bool contains_id(const struct ulid *ids, size_t n, const struct ulid *id)
     return false;
 }
 
-size_t rings_observers(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_OBSERVERS])
+size_t rings_list_observers(struct rings *r, const struct ulid *id,
+                            struct ulid ret[RINGS_OBSERVERS])
 {
     merge_pending(r);
-    size_t wanted = rings_wanted(r->count), own = find_index(r->ring, r->count, id), n = 0;
+    size_t wanted = rings_observer_count(r->count), own = find_index(r->ring, r->count, id), n = 0;
 
     for (size_t i = 0; i < r->count && n < wanted; i++) {
         const struct ulid *observer = r->ring[(own + i) % r->count];
@@ -179,17 +180,17 @@ size_t rings_observers(struct rings *r, const struct ulid *id, struct ulid ret[R
     return n;
 }
 
-size_t rings_subjects(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_SUBJECTS])
+size_t rings_list_subjects(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_SUBJECTS])
 {
     struct ulid observers[RINGS_OBSERVERS];
 
     merge_pending(r);
-    size_t wanted = rings_wanted(r->count), own = find_index(r->ring, r->count, id), n = 0;
+    size_t wanted = rings_observer_count(r->count), own = find_index(r->ring, r->count, id), n = 0;
 
     for (size_t i = 1; i <= wanted && i < r->count; i++) {
         const struct ulid *subject = r->ring[(own + r->count - i) % r->count];
 
-        if (contains_id(observers, rings_observers(r, subject, observers), id))
+        if (contains_id(observers, rings_list_observers(r, subject, observers), id))
             ret[n++] = *subject;
     }
     return n;

@@ -4,8 +4,8 @@
  * Assigns observers to members. Every peer computes the same assignment from the same list of live members.
  *
  * The members are arranged on a ring in pseudo-random order (a hash of the id). A member's observers are the
- * rings_wanted() members that follow it, or all if there are fewer. So of any two observers of a member, one also
- * observes the other. The connection for their reports therefore already exists, and it is known without a request
+ * rings_observer_count() members that follow it, or all if there are fewer. So of any two observers of a member, one
+ * also observes the other. The connection for their reports therefore already exists, and it is known without a request
  * whether one of them is silent. A small cluster uses few observers, because each connection and probe is a larger part
  * of a peer's cost there. From RINGS_OBSERVERS * RINGS_PER_OBSERVER members on there are RINGS_OBSERVERS. Source: Rapid
  * (Suresh et al., 2018) for observers on rings.
@@ -27,23 +27,24 @@ struct rings *rings_new(void);
 void rings_free(struct rings *r);
 
 /* The desired number of observers for this cluster size. It may exceed the number of other members. */
-size_t rings_wanted(size_t members);
+size_t rings_observer_count(size_t members);
 
 /* Adds or removes a member, and returns whether the ring changed. `id` is borrowed while the member is on the ring. */
-bool rings_set(struct rings *r, const struct ulid *id, bool in);
+bool rings_set_member(struct rings *r, const struct ulid *id, bool present);
 
 /* Lists a member's observers in ring order. The member need not be on the ring, and never observes itself. Returns
- * the count: min(rings_wanted(), other members on the ring). */
-size_t rings_observers(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_OBSERVERS]);
+ * the count: min(rings_observer_count(), other members on the ring). */
+size_t rings_list_observers(struct rings *r, const struct ulid *id,
+                            struct ulid ret[RINGS_OBSERVERS]);
 
 /* The ring is divided into equal arcs of RINGS_ARC to twice as many members, so most of a member's observers share its
  * arc. Returns where the arc of `id` begins, in 2^32 parts of the ring. */
 #define RINGS_ARC 32
-uint32_t rings_arc(const struct rings *r, const struct ulid *id);
+uint32_t rings_arc_start(const struct rings *r, const struct ulid *id);
 
-/* rings_subjects() lists the subjects of `id`, the members that it observes, nearest first. `id` must be on the
+/* rings_list_subjects() lists the subjects of `id`, the members that it observes, nearest first. `id` must be on the
  * ring. Returns the count, at most RINGS_SUBJECTS. */
 #define RINGS_SUBJECTS (4 * RINGS_OBSERVERS)
-size_t rings_subjects(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_SUBJECTS]);
+size_t rings_list_subjects(struct rings *r, const struct ulid *id, struct ulid ret[RINGS_SUBJECTS]);
 
 #endif

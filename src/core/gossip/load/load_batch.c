@@ -7,11 +7,11 @@
 #define VALUE_BYTES    3u                   /* the rest: age, CPU, memory */
 #define HOSTS_MAX      (LOAD_BATCH_HOSTS_MAX / HOST_BYTES)
 #define AGE_MAX_TENTHS 255 /* older entries are not forwarded */
-#define GAP_MORE       255 /* in a delta: add 255 and read another byte */
+#define DELTA_CONTINUE 255 /* in a delta: add 255 and read another byte */
 /* Limits each of the two lists so that both fit into the message. An endpoint takes five bytes, and the deltas take
  * one more byte per 255 hosts. */
-#define GAPS_MAX      (2 * HOSTS_MAX / GAP_MORE)
-#define ENDPOINTS_MAX ((LOAD_BATCH_ENDPOINTS_MAX - GAPS_MAX) / (2 * (ENDPOINT_BYTES + 1)))
+#define DELTA_BYTES_MAX (2 * HOSTS_MAX / DELTA_CONTINUE)
+#define ENDPOINTS_MAX   ((LOAD_BATCH_ENDPOINTS_MAX - DELTA_BYTES_MAX) / (2 * (ENDPOINT_BYTES + 1)))
 
 /* The hosts in one of the two encodings: by hash, or by roster index. */
 struct host_list {
@@ -35,9 +35,9 @@ static uint32_t host_of(uint64_t key)
     return (uint32_t)(key >> 16);
 }
 
-static bool should_send(const struct load_update *n, uint8_t not_from)
+static bool should_send(const struct load_update *u, uint8_t not_from)
 {
-    return not_from == LOAD_BATCH_OWN ? n->source == 0 : n->source != not_from;
+    return not_from == LOAD_BATCH_OWN ? u->source == 0 : u->source != not_from;
 }
 
 static void add_hash(struct host_list *l, uint32_t host)
@@ -48,8 +48,8 @@ static void add_hash(struct host_list *l, uint32_t host)
 
 static void put_delta(struct buf *out, size_t gap)
 {
-    for (; gap >= GAP_MORE; gap -= GAP_MORE)
-        buf_byte(out, GAP_MORE);
+    for (; gap >= DELTA_CONTINUE; gap -= DELTA_CONTINUE)
+        buf_byte(out, DELTA_CONTINUE);
     buf_byte(out, (uint8_t)gap);
 }
 
@@ -60,10 +60,10 @@ static void add_index(struct host_list *l, size_t position)
 }
 
 /* Returns the list that the host was added to, or NULL if that list is full. */
-static struct host_list *add_host(struct host_lists *ls, const struct load_update *n,
+static struct host_list *add_host(struct host_lists *ls, const struct load_update *u,
                                   uint8_t tenths)
 {
-    uint32_t host = host_of(n->key);
+    uint32_t host = host_of(u->key);
     size_t position = ls->order ? roster_index(ls->order, host) : 0;
     bool indexed = ls->order && position < ls->order->n && position >= ls->by_index.next_index;
     struct host_list *l = indexed ? &ls->by_index : &ls->by_hash;
@@ -74,20 +74,20 @@ static struct host_list *add_host(struct host_lists *ls, const struct load_updat
         add_index(l, position);
     else
         add_hash(l, host);
-    const uint8_t value[VALUE_BYTES] = {tenths, (uint8_t)(n->load.value >> 8),
-                                        (uint8_t)n->load.value};
+    const uint8_t value[VALUE_BYTES] = {tenths, (uint8_t)(u->load.value >> 8),
+                                        (uint8_t)u->load.value};
     buf_append(&l->hosts, value, sizeof(value));
     l->hosts_n++;
     return l;
 }
 
 /* Adds an endpoint of the most recently added host. */
-static void add_endpoint(struct host_list *l, const struct load_update *n)
+static void add_endpoint(struct host_list *l, const struct load_update *u)
 {
     size_t host = l->hosts_n - 1;
     const uint8_t at[STAGED_BYTES] = {(uint8_t)(host >> 8),          (uint8_t)host,
-                                      (uint8_t)(n->key >> 8),        (uint8_t)n->key,
-                                      (uint8_t)(n->load.value >> 8), (uint8_t)n->load.value};
+                                      (uint8_t)(u->key >> 8),        (uint8_t)u->key,
+                                      (uint8_t)(u->load.value >> 8), (uint8_t)u->load.value};
     if (l->endpoints.len < ENDPOINTS_MAX * STAGED_BYTES)
         buf_append(&l->endpoints, at, sizeof(at));
 }
@@ -95,21 +95,21 @@ static void add_endpoint(struct host_list *l, const struct load_update *n)
 static void fill_lists(struct host_lists *ls, const struct loads *loads,
                        const struct load_target *target, kith_time now_us)
 {
-    struct load_update n;
+    struct load_update u;
     size_t at = 0;
     struct host_list *last = NULL; /* list of the previous host, whose endpoints may follow */
     uint64_t host = 0;
-    while (target->all ? loads_next(loads, &at, now_us, &n)
-                       : loads_next_pending(loads, &at, now_us, &n)) {
-        kith_time tenths = (now_us - n.load.measured_us) / LOADS_TENTH;
-        bool is_host = (n.key & 0xffff) == 0;
-        if (!should_send(&n, target->not_from) || tenths > AGE_MAX_TENTHS)
+    while (target->all ? loads_next(loads, &at, now_us, &u)
+                       : loads_next_pending(loads, &at, now_us, &u)) {
+        kith_time tenths = (now_us - u.load.measured_us) / LOADS_TENTH;
+        bool is_host = (u.key & 0xffff) == 0;
+        if (!should_send(&u, target->not_from) || tenths > AGE_MAX_TENTHS)
             continue;
         if (is_host) {
-            last = add_host(ls, &n, (uint8_t)tenths);
-            host = n.key;
-        } else if (last && host == (n.key & ~UINT64_C(0xffff))) {
-            add_endpoint(last, &n);
+            last = add_host(ls, &u, (uint8_t)tenths);
+            host = u.key;
+        } else if (last && host == (u.key & ~UINT64_C(0xffff))) {
+            add_endpoint(last, &u);
         }
     }
 }
@@ -141,7 +141,7 @@ static void list_deinit(struct host_list *l)
 bool load_batch_write(struct buf *out, const struct loads *loads, const struct load_target *target,
                       kith_time now_us)
 {
-    const struct roster_order *own = &target->roster->now;
+    const struct roster_order *own = &target->roster->current;
     struct host_lists ls = {
         .order = own->digest != 0 && target->remote_digest == own->digest ? own : NULL};
     struct host_list *a = &ls.by_hash, *b = &ls.by_index;
@@ -165,7 +165,7 @@ bool load_batch_write(struct buf *out, const struct loads *loads, const struct l
 /* ---- decoding ---- */
 
 struct reader {
-    struct load_read *ret;
+    struct load_read_result *ret;
     struct loads *loads;
     uint8_t source;
     kith_time now_us;
@@ -179,8 +179,8 @@ struct reader {
  * truncated. */
 static bool read_delta(struct bytes list, size_t *at, size_t *position)
 {
-    for (; *at < list.len && list.data[*at] == GAP_MORE; (*at)++)
-        *position += GAP_MORE;
+    for (; *at < list.len && list.data[*at] == DELTA_CONTINUE; (*at)++)
+        *position += DELTA_CONTINUE;
     if (*at == list.len)
         return false;
     *position += list.data[(*at)++];
@@ -200,7 +200,7 @@ static bool count_indexed(struct bytes places, size_t *ret)
 }
 
 /* Whether each endpoint is complete and has a host number below `hosts`. */
-static bool endpoints_fit(struct bytes endpoints, size_t hosts)
+static bool are_endpoints_valid(struct bytes endpoints, size_t hosts)
 {
     size_t at = 0, host = 0;
     while (at < endpoints.len) {
@@ -216,7 +216,7 @@ static bool is_batch_valid(const struct load_batch *b)
 {
     size_t places;
     return b->hosts.len % HOST_BYTES == 0 && count_indexed(b->places, &places) &&
-           endpoints_fit(b->endpoints, b->hosts.len / HOST_BYTES + places);
+           are_endpoints_valid(b->endpoints, b->hosts.len / HOST_BYTES + places);
 }
 
 static void apply_entry(struct reader *r, uint64_t key, const struct load_value *value)
@@ -274,13 +274,13 @@ static void read_indexed(struct reader *r, struct bytes places, const struct ros
     }
 }
 
-int load_batch_read(struct load_read *ret, struct loads *loads, const struct roster *roster,
+int load_batch_read(struct load_read_result *ret, struct loads *loads, const struct roster *roster,
                     struct bytes payload, uint8_t source, kith_time now_us, struct wire_error *err)
 {
     struct load_batch b;
     struct arena mem = {0};
     int bad = load_batch_decode(&b, payload, &mem, err);
-    *ret = (struct load_read){0};
+    *ret = (struct load_read_result){0};
     if (bad == 0 && !is_batch_valid(&b)) {
         *err = (struct wire_error){"load_batch", "has lists of different lengths"};
         bad = WIRE_BAD;

@@ -21,14 +21,14 @@ struct load_target {
 bool load_batch_write(struct buf *out, const struct loads *loads, const struct load_target *target,
                       kith_time now_us);
 
-struct load_read {
+struct load_read_result {
     uint32_t updated, old; /* entries that were newer, and not newer, than the local ones */
     uint32_t unknown;      /* hosts skipped because their roster index could not be resolved */
     uint32_t roster;       /* the sender's roster digest */
 };
 
 /* Applies a batch. Returns 0, or WIRE_BAD with *err set and nothing applied. */
-int load_batch_read(struct load_read *ret, struct loads *loads, const struct roster *roster,
+int load_batch_read(struct load_read_result *ret, struct loads *loads, const struct roster *roster,
                     struct bytes payload, uint8_t source, kith_time now_us, struct wire_error *err);
 
 #endif

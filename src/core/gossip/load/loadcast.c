@@ -13,12 +13,12 @@
 #define ENTRY_BYTES    4u    /* per batch entry, by roster index */
 #define PUBLISH_BYTES  2500u /* per second in full view; the rest of the budget is for topics */
 /* Bytes per second on one link. Seven links, with their envelopes, use up the budget. */
-#define LINK_BYTES   580u
-#define LINKS_MAX    (LOADS_SOURCES - 1)
-#define FORGET_EVERY (30 * KITH_SEC)
+#define LINK_BYTES      580u
+#define LINKS_MAX       (LOADS_SOURCES - 1)
+#define EXPIRE_INTERVAL (30 * KITH_SEC)
 #define ENDPOINT_TTL                                                                               \
-    KITH_MIN     /* a local endpoint expires after this long without a successful check */
-#define SMOOTH 8 /* latency EWMA weight of 1/8 */
+    KITH_MIN /* a local endpoint expires after this long without a successful check */
+#define LATENCY_SMOOTHING 8 /* latency EWMA weight of 1/8 */
 
 static const struct token_rate rate = {LOADCAST_BYTES, LOADCAST_BURST};
 
@@ -54,7 +54,7 @@ struct loadcast {
     size_t eager_n;
     struct roster roster;
     size_t next_link;
-    kith_time report_at_us, flush_at_us, forget_at_us;
+    kith_time report_at_us, flush_at_us, expire_at_us;
     struct token_bucket budget;
     struct loadcast_counts counts;
 };
@@ -69,19 +69,21 @@ struct load_needs {
     size_t n;
 };
 
-static void add_load_topic(struct load_needs *w, struct bytes service)
+static void add_load_topic(struct load_needs *needs, struct bytes service)
 {
-    struct bytes topic = bytes_str(arena_printf(&w->mem, "load/" BYTES_FMT, BYTES_ARG(service)));
-    for (size_t i = 0; i < w->n; i++) {
-        if (bytes_equal(w->topics[i], topic))
+    struct bytes topic =
+        bytes_str(arena_printf(&needs->mem, "load/" BYTES_FMT, BYTES_ARG(service)));
+    for (size_t i = 0; i < needs->n; i++) {
+        if (bytes_equal(needs->topics[i], topic))
             return;
     }
-    if (w->n < INTEREST_PATTERNS_MAX)
-        w->topics[w->n++] = topic;
+    if (needs->n < INTEREST_PATTERNS_MAX)
+        needs->topics[needs->n++] = topic;
 }
 
 /* Adds the topics of this instance's dependencies. The caller frees needs->mem. */
-static void load_needs_add(struct load_needs *w, const struct turn *t, const struct instance_row *i)
+static void load_needs_add(struct load_needs *needs, const struct turn *t,
+                           const struct instance_row *i)
 {
     uint8_t key[2 * sizeof(struct ulid)];
     struct spec_row spec;
@@ -89,12 +91,12 @@ static void load_needs_add(struct load_needs *w, const struct turn *t, const str
     memcpy(key, i->service.b, sizeof(i->service.b));
     memcpy(key + sizeof(i->service.b), i->spec.b, sizeof(i->spec.b));
     const struct row *row = state_get(t->state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)));
-    if (!row || spec_row_decode(&spec, row->value, &w->mem, &err) != 0)
+    if (!row || spec_row_decode(&spec, row->value, &needs->mem, &err) != 0)
         return;
     for (uint32_t k = 0; k < spec.spec.needs_n; k++)
-        add_load_topic(w, spec.spec.needs[k]);
+        add_load_topic(needs, spec.spec.needs[k]);
     for (uint32_t k = 0; k < spec.spec.wants_n; k++)
-        add_load_topic(w, spec.spec.wants[k]);
+        add_load_topic(needs, spec.spec.wants[k]);
 }
 
 /* ---- lifecycle ---- */
@@ -112,10 +114,10 @@ struct loadcast *loadcast_new(struct core *core, struct overlay *overlay, struct
     return l;
 }
 
-static void drop_topic(struct local_endpoint *o)
+static void drop_topic(struct local_endpoint *ep)
 {
-    mem_free((void *)(uintptr_t)o->topic.data);
-    o->topic = (struct bytes){0};
+    mem_free((void *)(uintptr_t)ep->topic.data);
+    ep->topic = (struct bytes){0};
 }
 
 void loadcast_free(struct loadcast *l)
@@ -137,20 +139,22 @@ static struct local_endpoint *find_endpoint(struct loadcast *l, const struct uli
     return NULL;
 }
 
-void loadcast_checked(struct loadcast *l, struct turn *t, const struct event_checked *checked)
+void loadcast_on_check_result(struct loadcast *l, struct turn *t,
+                              const struct event_checked *checked)
 {
-    struct local_endpoint *o = find_endpoint(l, &checked->instance);
+    struct local_endpoint *ep = find_endpoint(l, &checked->instance);
     if (!checked->ok || checked->took_us < 0)
         return;
-    if (!o && l->own_n == LOADCAST_OWN_MAX)
+    if (!ep && l->own_n == LOADCAST_OWN_MAX)
         return;
-    if (!o) {
-        o = &l->own[l->own_n++];
-        *o = (struct local_endpoint){.instance = checked->instance, .latency_us = checked->took_us};
+    if (!ep) {
+        ep = &l->own[l->own_n++];
+        *ep =
+            (struct local_endpoint){.instance = checked->instance, .latency_us = checked->took_us};
         l->rows_changed = true;
     }
-    o->latency_us += (checked->took_us - o->latency_us) / SMOOTH;
-    o->checked_us = t->now_us;
+    ep->latency_us += (checked->took_us - ep->latency_us) / LATENCY_SMOOTHING;
+    ep->checked_us = t->now_us;
 }
 
 static void expire_endpoints(struct loadcast *l, kith_time now_us)
@@ -167,12 +171,12 @@ static void expire_endpoints(struct loadcast *l, kith_time now_us)
 
 /* ---- subscriptions ---- */
 
-void loadcast_members_changed(struct loadcast *l)
+void loadcast_on_members_changed(struct loadcast *l)
 {
-    roster_changed(&l->roster);
+    roster_invalidate(&l->roster);
 }
 
-void loadcast_row(struct loadcast *l, const struct row *row)
+void loadcast_on_row(struct loadcast *l, const struct row *row)
 {
     bool own = row->table == TABLE_ID_INSTANCE && row->key.len >= sizeof(l->core->self.b) &&
                memcmp(row->key.data, l->core->self.b, sizeof(l->core->self.b)) == 0;
@@ -180,7 +184,7 @@ void loadcast_row(struct loadcast *l, const struct row *row)
         l->rows_changed = true;
 }
 
-static void set_topic(struct local_endpoint *o, const struct turn *t, const struct instance_row *i,
+static void set_topic(struct local_endpoint *ep, const struct turn *t, const struct instance_row *i,
                       struct arena *mem)
 {
     struct service_row service;
@@ -189,8 +193,8 @@ static void set_topic(struct local_endpoint *o, const struct turn *t, const stru
     if (!row || service_row_decode(&service, row->value, mem, &err) != 0)
         return;
     struct bytes topic = bytes_str(arena_printf(mem, "load/" BYTES_FMT, BYTES_ARG(service.name)));
-    drop_topic(o);
-    o->topic = bytes_of(mem_copy(topic.data, topic.len), topic.len);
+    drop_topic(ep);
+    ep->topic = bytes_of(mem_copy(topic.data, topic.len), topic.len);
 }
 
 /* Rescans the local instances for the topics to subscribe to and to publish on. */
@@ -198,22 +202,22 @@ static void refresh_topics(struct loadcast *l, struct turn *t)
 {
     struct bytes prefix = ulid_bytes(&l->core->self);
     const struct row *row = state_first(t->state, TABLE_ID_INSTANCE, prefix);
-    struct load_needs w = {0};
+    struct load_needs needs = {0};
     for (; row; row = state_next(t->state, row, prefix)) {
         struct instance_row i;
         struct wire_error err;
         struct ulid id;
-        if (instance_row_decode(&i, row->value, &w.mem, &err) != 0 ||
+        if (instance_row_decode(&i, row->value, &needs.mem, &err) != 0 ||
             i.state >= INSTANCE_STATE_STOPPED)
             continue;
         memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
-        struct local_endpoint *o = find_endpoint(l, &id);
-        if (o)
-            set_topic(o, t, &i, &w.mem);
-        load_needs_add(&w, t, &i);
+        struct local_endpoint *ep = find_endpoint(l, &id);
+        if (ep)
+            set_topic(ep, t, &i, &needs.mem);
+        load_needs_add(&needs, t, &i);
     }
-    topics_set_own_patterns(l->topics, t, w.topics, w.n);
-    arena_deinit(&w.mem);
+    topics_set_own_patterns(l->topics, t, needs.topics, needs.n);
+    arena_deinit(&needs.mem);
     l->rows_changed = false;
 }
 
@@ -225,27 +229,27 @@ static uint16_t latency_value(int64_t latency_us)
     return (uint16_t)(steps < 1 ? 1 : steps > UINT16_MAX ? UINT16_MAX : steps);
 }
 
-static bool is_small(const struct loadcast *l)
+static bool is_small_cluster(const struct loadcast *l)
 {
-    return members_alive(l->core->members) <= LOADCAST_SMALL;
+    return members_alive_count(l->core->members) <= LOADCAST_SMALL;
 }
 
 static kith_time flush_interval(const struct loadcast *l)
 {
-    return is_small(l) ? LOADCAST_FLUSH_SMALL : LOADCAST_FLUSH + l->core->lag_us;
+    return is_small_cluster(l) ? LOADCAST_FLUSH_SMALL : LOADCAST_FLUSH + l->core->lag_us;
 }
 
 /* The report interval that keeps the combined traffic of all hosts within the budget. */
 static kith_time report_interval(const struct loadcast *l, const struct turn *t)
 {
-    size_t alive = members_alive(l->core->members);
-    bool full = overlay_is_full(l->overlay);
+    size_t alive = members_alive_count(l->core->members);
+    bool full = overlay_has_full_view(l->overlay);
     uint64_t bytes =
         full ? alive * (ENVELOPE_BYTES + 2 * ENTRY_BYTES) : loads_count(t->loads) * ENTRY_BYTES;
     kith_time every_us =
         (kith_time)(bytes * (uint64_t)KITH_SEC / (full ? PUBLISH_BYTES : LINK_BYTES));
-    kith_time least_us = is_small(l) ? LOADCAST_EVERY_SMALL : LOADCAST_EVERY;
-    return every_us > least_us ? every_us : least_us;
+    kith_time min_us = is_small_cluster(l) ? LOADCAST_EVERY_SMALL : LOADCAST_EVERY;
+    return every_us > min_us ? every_us : min_us;
 }
 
 static void schedule_flush(struct loadcast *l, kith_time at_us)
@@ -298,7 +302,7 @@ static bool spend_budget(struct loadcast *l, kith_time now_us, size_t bytes)
 }
 
 /* Returns false if the budget forces a retry. */
-static bool flush_full(struct loadcast *l, struct turn *t)
+static bool flush_full_view(struct loadcast *l, struct turn *t)
 {
     struct buf payload = {0};
     const struct load_target target = {.not_from = LOAD_BATCH_OWN, .roster = &l->roster};
@@ -327,7 +331,7 @@ static bool flush_tree(struct loadcast *l, struct turn *t)
 {
     struct ulid links[LINKS_MAX];
     struct buf payloads[LINKS_MAX] = {0};
-    size_t n = overlay_eager(l->overlay, links, LINKS_MAX), bytes = 0;
+    size_t n = overlay_list_eager(l->overlay, links, LINKS_MAX), bytes = 0;
     for (size_t i = 0; i < n; i++) {
         uint8_t source = source_of(l, &links[i]);
         const struct load_target target = {.not_from = source,
@@ -354,24 +358,25 @@ static bool flush_tree(struct loadcast *l, struct turn *t)
 static void flush_updates(struct loadcast *l, struct turn *t)
 {
     roster_refresh(&l->roster, l->core->members);
-    bool sent = overlay_is_full(l->overlay) ? flush_full(l, t) : flush_tree(l, t);
+    bool sent = overlay_has_full_view(l->overlay) ? flush_full_view(l, t) : flush_tree(l, t);
     l->flush_at_us = sent ? KITH_NEVER : t->now_us + flush_interval(l);
     if (sent)
         loads_mark_forwarded(t->loads);
 }
 
 /* The batching delay for received entries. */
-static kith_time gather_us(const struct loadcast *l)
+static kith_time batch_delay_us(const struct loadcast *l)
 {
     struct ulid links[LINKS_MAX];
-    kith_time us = (kith_time)overlay_eager(l->overlay, links, LINKS_MAX) * LOADCAST_FLUSH_LINK;
-    kith_time least_us = flush_interval(l);
-    return us > least_us && !overlay_is_full(l->overlay) ? us : least_us;
+    kith_time us =
+        (kith_time)overlay_list_eager(l->overlay, links, LINKS_MAX) * LOADCAST_FLUSH_LINK;
+    kith_time min_us = flush_interval(l);
+    return us > min_us && !overlay_has_full_view(l->overlay) ? us : min_us;
 }
 
 bool loadcast_receive(struct loadcast *l, struct turn *t, const struct incoming *in)
 {
-    struct load_read read;
+    struct load_read_result read;
     struct wire_error err;
     if (in->envelope->kind != WIRE_LOAD_BATCH)
         return false;
@@ -387,7 +392,7 @@ bool loadcast_receive(struct loadcast *l, struct turn *t, const struct incoming 
     l->counts.unknown += read.unknown;
     l->remote_digests[source - 1] = read.roster;
     if (read.updated > 0)
-        schedule_flush(l, t->now_us + gather_us(l));
+        schedule_flush(l, t->now_us + batch_delay_us(l));
     return true;
 }
 
@@ -466,7 +471,7 @@ void loadcast_drain_topics(struct loadcast *l, struct turn *t)
             apply_report(t, &r);
         else if (is_report)
             refusal_log_refuse(&l->core->refusal_log, t, REFUSAL_OWNER,
-                               core_name(l->core, &note.origin, &text),
+                               core_member_name(l->core, &note.origin, &text),
                                "reports another host's load");
         arena_deinit(&mem);
     }
@@ -476,10 +481,10 @@ void loadcast_drain_topics(struct loadcast *l, struct turn *t)
 
 static bool is_ready(const struct loadcast *l)
 {
-    return l->core->member && !l->core->leaving && l->sampled_us != KITH_NEVER;
+    return l->core->is_member && !l->core->leaving && l->sampled_us != KITH_NEVER;
 }
 
-void loadcast_sample(struct loadcast *l, struct turn *t, const struct event_sample *sample)
+void loadcast_on_sample(struct loadcast *l, struct turn *t, const struct event_sample *sample)
 {
     if (l->sampled_us == KITH_NEVER) /* hosts that start together do not report together */
         l->report_at_us = t->now_us + (kith_time)rng_below(t->rng, (uint64_t)KITH_SEC);
@@ -494,14 +499,14 @@ void loadcast_sample(struct loadcast *l, struct turn *t, const struct event_samp
         report_own_load(l, t);
 }
 
-void loadcast_time(struct loadcast *l, struct turn *t)
+void loadcast_on_time(struct loadcast *l, struct turn *t)
 {
     if (!is_ready(l))
         return;
-    if (t->now_us >= l->flush_at_us - (is_small(l) ? LOADCAST_EARLY_SMALL : 0))
+    if (t->now_us >= l->flush_at_us - (is_small_cluster(l) ? LOADCAST_EARLY_SMALL : 0))
         flush_updates(l, t);
-    if (t->now_us >= l->forget_at_us) {
-        l->forget_at_us = t->now_us + FORGET_EVERY;
+    if (t->now_us >= l->expire_at_us) {
+        l->expire_at_us = t->now_us + EXPIRE_INTERVAL;
         expire_endpoints(l, t->now_us);
         loads_expire(t->loads, t->now_us);
     }
@@ -517,7 +522,7 @@ static void add_counter(struct counter *counters, uint32_t *n, const char *name,
     counters[(*n)++] = (struct counter){.name = bytes_str(name), .value = (int64_t)value};
 }
 
-void loadcast_info(const struct loadcast *l, struct info *ret, struct arena *mem)
+void loadcast_add_counters(const struct loadcast *l, struct info *ret, struct arena *mem)
 {
     const struct loadcast_counts *c = &l->counts;
     uint32_t n = ret->counters_n;

@@ -41,23 +41,24 @@ struct loadcast *loadcast_new(struct core *core, struct overlay *overlay, struct
 void loadcast_free(struct loadcast *l);
 
 /* Handles EVENT_SAMPLE, about once a second. Reports are created here, so that they are fresh. */
-void loadcast_sample(struct loadcast *l, struct turn *t, const struct event_sample *sample);
+void loadcast_on_sample(struct loadcast *l, struct turn *t, const struct event_sample *sample);
 /* Handles EVENT_CHECKED for a local instance. */
-void loadcast_checked(struct loadcast *l, struct turn *t, const struct event_checked *checked);
+void loadcast_on_check_result(struct loadcast *l, struct turn *t,
+                              const struct event_checked *checked);
 /* Call when a member joins or leaves. */
-void loadcast_members_changed(struct loadcast *l);
+void loadcast_on_members_changed(struct loadcast *l);
 /* Call for each changed row. Tracks the local instances and their services. */
-void loadcast_row(struct loadcast *l, const struct row *row);
+void loadcast_on_row(struct loadcast *l, const struct row *row);
 
 /* Handles `load_batch`. Returns false for other kinds. */
 bool loadcast_receive(struct loadcast *l, struct turn *t, const struct incoming *in);
 /* Applies the load reports that arrived on subscribed topics. Call after topics_receive(). */
 void loadcast_drain_topics(struct loadcast *l, struct turn *t);
 
-void loadcast_time(struct loadcast *l, struct turn *t);
+void loadcast_on_time(struct loadcast *l, struct turn *t);
 kith_time loadcast_deadline(const struct loadcast *l);
 
 /* Adds the counters with the prefix "load." for `kith info`. */
-void loadcast_info(const struct loadcast *l, struct info *ret, struct arena *mem);
+void loadcast_add_counters(const struct loadcast *l, struct info *ret, struct arena *mem);
 
 #endif

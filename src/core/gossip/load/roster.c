@@ -13,11 +13,11 @@ void roster_init(struct roster *r)
 
 void roster_deinit(struct roster *r)
 {
-    mem_free(r->now.keys);
-    mem_free(r->before.keys);
+    mem_free(r->current.keys);
+    mem_free(r->previous.keys);
 }
 
-void roster_changed(struct roster *r)
+void roster_invalidate(struct roster *r)
 {
     r->stale = true;
 }
@@ -52,22 +52,22 @@ void roster_refresh(struct roster *r, const struct members *members)
         keys[n++] = (uint32_t)(loads_host_key(&m->id) >> 16);
     qsort(keys, n, sizeof(*keys), compare_keys);
     uint32_t digest = digest_of(keys, n);
-    if (digest == r->now.digest) {
+    if (digest == r->current.digest) {
         mem_free(keys);
         return;
     }
-    mem_free(r->before.keys);
-    r->before = r->now;
-    r->now = (struct roster_order){.keys = keys, .n = n, .digest = digest};
+    mem_free(r->previous.keys);
+    r->previous = r->current;
+    r->current = (struct roster_order){.keys = keys, .n = n, .digest = digest};
 }
 
 const struct roster_order *roster_find(const struct roster *r, uint32_t digest)
 {
     if (digest == 0)
         return NULL;
-    if (digest == r->now.digest)
-        return &r->now;
-    return digest == r->before.digest ? &r->before : NULL;
+    if (digest == r->current.digest)
+        return &r->current;
+    return digest == r->previous.digest ? &r->previous : NULL;
 }
 
 size_t roster_index(const struct roster_order *order, uint32_t key)

@@ -15,7 +15,7 @@ struct roster_order {
 };
 
 struct roster {
-    struct roster_order now, before;
+    struct roster_order current, previous;
     bool stale;
 };
 
@@ -23,7 +23,7 @@ void roster_init(struct roster *r); /* the first roster_refresh() fills it */
 void roster_deinit(struct roster *r);
 
 /* Marks the roster as stale. Only added and forgotten members affect the order. */
-void roster_changed(struct roster *r);
+void roster_invalidate(struct roster *r);
 /* Rebuilds the order if the roster is stale. */
 void roster_refresh(struct roster *r, const struct members *members);
 

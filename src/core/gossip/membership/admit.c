@@ -135,10 +135,10 @@ static void remove_key(struct admit *a, struct admitted_key *k)
 }
 
 /* Updates the allowlist of the daemon's PUB socket, which accepts only admitted keys. */
-static void emit_admit_effect(struct turn *t, const struct key32 *key, bool on)
+static void emit_admit_effect(struct turn *t, const struct key32 *key, bool allowed)
 {
     struct effect effect = {.kind = EFFECT_ADMIT, .wait = t->out->wait};
-    effect.admit = (struct effect_admit){.key = *key, .on = on};
+    effect.admit = (struct effect_admit){.key = *key, .on = allowed};
     effects_add(t->out, &effect);
 }
 
@@ -156,8 +156,8 @@ void admit_apply_row(struct admit *a, struct turn *t, const struct row *row)
     struct admitted_key *k = find_key(a, &key);
     if (k)
         remove_key(a, k);
-    bool on = row->value.len > 0 && admission_row_decode(&ad, row->value, &mem, &err) == 0;
-    if (on) {
+    bool allowed = row->value.len > 0 && admission_row_decode(&ad, row->value, &mem, &err) == 0;
+    if (allowed) {
         k = mem_alloc(sizeof(*k));
         *k = (struct admitted_key){.key = key,
                                    .id = ad.id,
@@ -166,9 +166,9 @@ void admit_apply_row(struct admit *a, struct turn *t, const struct row *row)
                                    .name = bytes_to_str(ad.name)};
         TREE_INSERT(key_tree, &a->keys, k);
         TREE_INSERT(id_tree, &a->ids, k);
-        on = !ad.revoked;
+        allowed = !ad.revoked;
     }
-    emit_admit_effect(t, &key, on);
+    emit_admit_effect(t, &key, allowed);
     arena_deinit(&mem);
 }
 
@@ -257,7 +257,7 @@ static void record_unknown_key(struct admit *a, struct turn *t, const struct eve
                                                          .log_at_us = t->now_us + ADMIT_LOG_DELAY};
 }
 
-void admit_time(struct admit *a, struct turn *t)
+void admit_on_time(struct admit *a, struct turn *t)
 {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < a->unknown_n; i++) {
@@ -291,7 +291,7 @@ static bool identify_by_key(struct admit *a, struct turn *t, const struct event_
     struct ulid_text text = ulid_text(&e->sender);
 
     if (e->kind == WIRE_HELLO) {
-        a->sender.revoked = (k && k->revoked) || rotated_excludes(a->hello.rotated, &f->key);
+        a->sender.revoked = (k && k->revoked) || rotated_is_revoked(a->hello.rotated, &f->key);
         a->sender.admitted = k && !k->revoked && ulid_equal(&k->id, &e->sender);
         a->sender.known_client = a->sender.admitted && k->kind != PRINCIPAL_KIND_NODE;
         ret->kind = PRINCIPAL_KIND_NOBODY;
@@ -390,7 +390,7 @@ bool admit_identify(struct admit *a, struct turn *t, const struct event_frame *f
             return false;
     } else if (!identify_by_key(a, t, f, e, ret))
         return false;
-    if (clone_check_banned(a->core->clone_check, &e->sender, &e->boot)) {
+    if (clone_check_is_banned(a->core->clone_check, &e->sender, &e->boot)) {
         refuse_clone(a, t, f, e);
         return false;
     }

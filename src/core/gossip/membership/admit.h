@@ -58,7 +58,7 @@ bool admit_identify(struct admit *a, struct turn *t, const struct event_frame *f
                     const struct envelope *envelope, const struct ulid *publisher,
                     struct principal *ret);
 
-void admit_time(struct admit *a, struct turn *t);
+void admit_on_time(struct admit *a, struct turn *t);
 kith_time admit_deadline(const struct admit *a);
 
 /* Handles a hello, which must be the frame last passed to admit_identify(). Returns false for other message kinds. */

@@ -36,7 +36,7 @@ void first_start_end(struct core *core, struct turn *t)
     if (core->first_start.stage == FIRST_START_OVER)
         return;
     core->first_start.stage = FIRST_START_OVER;
-    buf_reset(&core->first_start.silent);
+    buf_reset(&core->first_start.awaited_seeds);
     state_put_local(t->state, bytes_str(FIRST_START_LOCAL), (struct bytes){0});
 }
 
@@ -45,10 +45,10 @@ static bool has_voter_set(const struct turn *t)
     return state_get(t->state, TABLE_ID_VOTERS, bytes_str(VOTERS_KEY)) != NULL;
 }
 
-bool first_start_awaits(const struct core *core, const struct seed *seed)
+bool first_start_awaits_seed(const struct core *core, const struct seed *seed)
 {
     return core->first_start.stage != FIRST_START_OVER && core->first_start.founder &&
-           !ulid_equal(&seed->responder, &core->self) && !core_alive(core, &seed->responder);
+           !ulid_equal(&seed->responder, &core->self) && !core_is_alive(core, &seed->responder);
 }
 
 void first_start_update(struct core *core, struct turn *t, const struct seeds *seeds)
@@ -60,25 +60,25 @@ void first_start_update(struct core *core, struct turn *t, const struct seeds *s
         first_start_end(core, t);
     if (f->stage == FIRST_START_OVER || !f->founder)
         return;
-    buf_reset(&f->silent);
+    buf_reset(&f->awaited_seeds);
     for (uint32_t i = 0; i < seeds->n; i++) {
         struct seed seed = seeds->list[i];
 
         if (ulid_is_zero(&seed.responder))
             seed.responder = seeds_alias_responder(seeds, &seed);
         alone = alone && ulid_equal(&seed.responder, &core->self);
-        if (first_start_awaits(core, &seed))
-            buf_printf(&f->silent, "%s%s", f->silent.len ? ", " : "", seed.uri);
+        if (first_start_awaits_seed(core, &seed))
+            buf_printf(&f->awaited_seeds, "%s%s", f->awaited_seeds.len ? ", " : "", seed.uri);
     }
-    f->stage = f->silent.len ? FIRST_START_WAITS : FIRST_START_MAY_FOUND;
+    f->stage = f->awaited_seeds.len ? FIRST_START_WAITS : FIRST_START_MAY_FOUND;
     if (alone || PLANTED(PLANT_FOUNDER_ALONE))
         first_start_end(core, t);
 }
 
 static bool can_have_voter_set(const struct core *core)
 {
-    return members_alive(core->members) + members_dead(core->members) <= VOTERS_MAX &&
-           members_feature(core->members) >= FEATURE_VOTERS;
+    return members_alive_count(core->members) + members_dead_count(core->members) <= VOTERS_MAX &&
+           members_feature_level(core->members) >= FEATURE_VOTERS;
 }
 
 bool first_start_must_requery(const struct core *core)
@@ -86,7 +86,7 @@ bool first_start_must_requery(const struct core *core)
     return core->first_start.stage == FIRST_START_WAITS && !can_have_voter_set(core);
 }
 
-bool first_start_set_is_pending(const struct core *core, const struct turn *t)
+bool first_start_expects_voters(const struct core *core, const struct turn *t)
 {
     return !has_voter_set(t) &&
            (core->first_start.stage != FIRST_START_OVER || can_have_voter_set(core));

@@ -33,11 +33,11 @@ void first_start_end(struct core *core, struct turn *t);
  * arrived. */
 void first_start_update(struct core *core, struct turn *t, const struct seeds *seeds);
 /* Whether a founder still needs this seed's response. */
-bool first_start_awaits(const struct core *core, const struct seed *seed);
+bool first_start_awaits_seed(const struct core *core, const struct seed *seed);
 /* True if the host waits for a voter set that the cluster may never form (too many members, or old versions), so it
  * must query its seeds again. */
 bool first_start_must_requery(const struct core *core);
 /* Whether the cluster's first voter set is still expected. Sent as hello_ok.set_pending. */
-bool first_start_set_is_pending(const struct core *core, const struct turn *t);
+bool first_start_expects_voters(const struct core *core, const struct turn *t);
 
 #endif

@@ -5,7 +5,7 @@
 
 /* A refused row that awaits confirmation by its owner. */
 struct pending_row {
-    enum owners_refusal doubt;
+    enum owners_refusal reason;
     enum table_id table;
     struct ulid owner;
     uint64_t incarnation;
@@ -36,11 +36,11 @@ struct forgery *forgery_new(struct core *core, struct self *self)
     return f;
 }
 
-static void remove_pending(struct forgery *f, struct pending_row *a)
+static void remove_pending(struct forgery *f, struct pending_row *p)
 {
-    buf_deinit(&a->key);
-    buf_deinit(&a->sender);
-    *a = f->pending[--f->pending_n];
+    buf_deinit(&p->key);
+    buf_deinit(&p->sender);
+    *p = f->pending[--f->pending_n];
 }
 
 void forgery_free(struct forgery *f)
@@ -87,7 +87,7 @@ static void log_refused_row(struct core *core, struct turn *t, struct bytes send
                             enum table_id table, const struct ulid *owner, const char *why)
 {
     struct ulid_text text;
-    struct bytes name = core_name(core, owner, &text);
+    struct bytes name = core_member_name(core, owner, &text);
 
     refusal_log_refuse(&core->refusal_log, t, REFUSAL_OWNER, sender,
                        "sends a row in the name of " BYTES_FMT " (table %s), which is refused: %s",
@@ -102,10 +102,10 @@ static const char *const refusal_reasons[] = {
 
 /* ---- confirmation by the owner ---- */
 
-static void sync_with_owner(struct forgery *f, struct turn *t, struct pending_row *a)
+static void sync_with_owner(struct forgery *f, struct turn *t, struct pending_row *p)
 {
-    sync_with(f->core->sync, t, core_uri(f->core, &a->owner, ADDR_ROLE_BULK));
-    a->check_at_us = t->now_us + FORGERY_SYNC_TIMEOUT;
+    sync_with(f->core->sync, t, core_member_uri(f->core, &p->owner, ADDR_ROLE_BULK));
+    p->check_at_us = t->now_us + FORGERY_SYNC_TIMEOUT;
 }
 
 static void request_confirmation(struct forgery *f, struct turn *t, struct bytes sender,
@@ -118,16 +118,16 @@ static void request_confirmation(struct forgery *f, struct turn *t, struct bytes
     }
     if (f->pending_n == FORGERY_PENDING_MAX)
         return;
-    struct pending_row *a = &f->pending[f->pending_n++];
+    struct pending_row *p = &f->pending[f->pending_n++];
 
-    *a = (struct pending_row){.doubt = r->reason,
+    *p = (struct pending_row){.reason = r->reason,
                               .table = r->row.table,
                               .owner = r->row.origin,
                               .incarnation = r->row.version.major,
                               .since_us = t->now_us};
-    buf_append(&a->key, r->row.key.data, r->row.key.len);
-    buf_append(&a->sender, sender.data, sender.len);
-    sync_with_owner(f, t, a);
+    buf_append(&p->key, r->row.key.data, r->row.key.len);
+    buf_append(&p->sender, sender.data, sender.len);
+    sync_with_owner(f, t, p);
 }
 
 /* On the first frame from an owner, syncs again with a full timeout: the earlier sync may have been lost in a
@@ -135,51 +135,51 @@ static void request_confirmation(struct forgery *f, struct turn *t, struct bytes
 static void mark_owner_seen(struct forgery *f, struct turn *t, const struct event_frame *frame,
                             const struct ulid *sender)
 {
-    for (struct pending_row *a = f->pending; a < f->pending + f->pending_n; a++) {
-        if (a->owner_seen || !ulid_equal(&a->owner, sender) ||
+    for (struct pending_row *p = f->pending; p < f->pending + f->pending_n; p++) {
+        if (p->owner_seen || !ulid_equal(&p->owner, sender) ||
             !source_of(f->core, frame, sender).member)
             continue;
-        a->owner_seen = true;
-        sync_with_owner(f, t, a);
+        p->owner_seen = true;
+        sync_with_owner(f, t, p);
     }
 }
 
 static bool is_owner_unreachable(const struct forgery *f, const struct turn *t,
                                  const struct ulid *owner)
 {
-    for (const struct pending_row *a = f->pending; a < f->pending + f->pending_n; a++) {
-        if (ulid_equal(&a->owner, owner) && !a->owner_seen &&
-            t->now_us - a->since_us >= FORGERY_OWNER_TIMEOUT)
+    for (const struct pending_row *p = f->pending; p < f->pending + f->pending_n; p++) {
+        if (ulid_equal(&p->owner, owner) && !p->owner_seen &&
+            t->now_us - p->since_us >= FORGERY_OWNER_TIMEOUT)
             return true;
     }
     return false;
 }
 
 static bool was_confirmed(const struct forgery *f, const struct turn *t,
-                          const struct pending_row *a)
+                          const struct pending_row *p)
 {
-    const struct member *m = members_get(f->core->members, &a->owner);
+    const struct member *m = members_get(f->core->members, &p->owner);
 
-    if (a->doubt == OWNERS_REPLAYED)
-        return state_get(t->state, a->table, buf_bytes(&a->key)) != NULL;
-    return !m || !m->row || key32_is_zero(&m->row->signer) || m->row->signs_since > a->incarnation;
+    if (p->reason == OWNERS_REPLAYED)
+        return state_get(t->state, p->table, buf_bytes(&p->key)) != NULL;
+    return !m || !m->row || key32_is_zero(&m->row->signer) || m->row->signs_since > p->incarnation;
 }
 
 /* Handles the timeout of a sync. Returns false if the entry is finished and can be removed. */
-static bool check_pending(struct forgery *f, struct turn *t, struct pending_row *a)
+static bool check_pending(struct forgery *f, struct turn *t, struct pending_row *p)
 {
-    if (was_confirmed(f, t, a))
+    if (was_confirmed(f, t, p))
         return false;
-    log_refused_row(f->core, t, buf_bytes(&a->sender), a->table, &a->owner,
-                    a->owner_seen ? refusal_reasons[a->doubt]
+    log_refused_row(f->core, t, buf_bytes(&p->sender), p->table, &p->owner,
+                    p->owner_seen ? refusal_reasons[p->reason]
                                   : "only that host can confirm it, and it does not answer");
-    if (a->owner_seen || t->now_us - a->since_us >= FORGERY_PENDING_TTL)
+    if (p->owner_seen || t->now_us - p->since_us >= FORGERY_PENDING_TTL)
         return false;
-    sync_with_owner(f, t, a);
+    sync_with_owner(f, t, p);
     return true;
 }
 
-void forgery_time(struct forgery *f, struct turn *t)
+void forgery_on_time(struct forgery *f, struct turn *t)
 {
     for (size_t i = f->pending_n; i-- > 0;) {
         if (f->pending[i].check_at_us <= t->now_us && !check_pending(f, t, &f->pending[i]))
@@ -208,9 +208,9 @@ static void correct_own_row(struct forgery *f, struct turn *t, const struct sour
     if (r->reason == OWNERS_REPLAYED) {
         owners_supersede(t->state, &r->row);
     } else if (r->row.table == TABLE_ID_MEMBER) {
-        self_disown(f->self, t, incarnation);
+        self_supersede_forged(f->self, t, incarnation);
     } else if (source->member && key32_is_zero(&source->member->row->signer)) {
-        self_disown(f->self, t, incarnation);
+        self_supersede_forged(f->self, t, incarnation);
         if (incarnation < state_incarnation(t->state))
             owners_supersede(t->state, &r->row);
     }
@@ -220,7 +220,7 @@ static void trust_row(const struct forgery *f, struct turn *t, const struct sour
                       const struct refused_row *r)
 {
     struct ulid_text text;
-    struct bytes name = core_name(f->core, &r->row.origin, &text);
+    struct bytes name = core_member_name(f->core, &r->row.origin, &text);
 
     if (owners_merge_trusted(t->state, r->row.record) == 0 && r->reason == OWNERS_UNSIGNED &&
         r->row.table == TABLE_ID_MEMBER)
@@ -248,8 +248,8 @@ static void handle_refused_row(struct forgery *f, struct turn *t, const struct s
         request_confirmation(f, t, source->name, r);
 }
 
-void forgery_evaluate(struct forgery *f, struct turn *t, const struct event_frame *frame,
-                      const struct ulid *sender)
+void forgery_process_refused(struct forgery *f, struct turn *t, const struct event_frame *frame,
+                             const struct ulid *sender)
 {
     const struct refused_row *r = owners_take_refused(t->state);
 

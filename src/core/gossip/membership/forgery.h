@@ -32,10 +32,10 @@ struct forgery *forgery_new(struct core *core, struct self *self);
 void forgery_free(struct forgery *f);
 
 /* Processes the rows that were refused while the frame was handled. Call it after every frame. */
-void forgery_evaluate(struct forgery *f, struct turn *t, const struct event_frame *frame,
-                      const struct ulid *sender);
+void forgery_process_refused(struct forgery *f, struct turn *t, const struct event_frame *frame,
+                             const struct ulid *sender);
 
-void forgery_time(struct forgery *f, struct turn *t);
+void forgery_on_time(struct forgery *f, struct turn *t);
 kith_time forgery_deadline(const struct forgery *f);
 
 #endif

@@ -13,9 +13,9 @@
 /* The host:port part of a URI, for display. */
 static struct bytes host_port(struct bytes uri)
 {
-    static const char mark[] = "://";
+    static const char separator[] = "://";
     for (size_t i = 0; i + 3 <= uri.len; i++) {
-        if (memcmp(uri.data + i, mark, 3) == 0)
+        if (memcmp(uri.data + i, separator, 3) == 0)
             return bytes_of(uri.data + i + 3, uri.len - i - 3);
     }
     return uri;
@@ -42,7 +42,7 @@ static const struct load_info *load_of(const struct turn *t, const struct ulid *
                                        struct arena *mem)
 {
     struct load_value v;
-    if (!loads_host(t->loads, node, t->now_us, &v))
+    if (!loads_get_host(t->loads, node, t->now_us, &v))
         return NULL;
     struct load_info *info = arena_alloc(mem, sizeof(*info));
     *info = (struct load_info){.cpu_permille = (uint16_t)(4 * (v.value >> 8)),
@@ -84,9 +84,9 @@ static void fill_member_info(const struct request *r, const struct turn *t, cons
         .coord = coord_of(r, t, &m->id, mem),
         .drained = cordon_is_drained(t->state, &m->id),
         .rests_ms = cordon_quarantined_until(t->state, &m->id, t->wall_us / KITH_MS),
-        .votes = r->core->first_start.stage == FIRST_START_OVER && votes_has(t->state, m),
+        .votes = r->core->first_start.stage == FIRST_START_OVER && votes_is_voter(t->state, m),
     };
-    if (m->state == MEMBER_STATE_ALIVE && detect_suspects(r->detect, &m->id))
+    if (m->state == MEMBER_STATE_ALIVE && detect_is_suspected(r->detect, &m->id))
         ret->state = MEMBER_STATE_SUSPECT;
     if (!m->row)
         return;
@@ -188,13 +188,13 @@ static int record_command(const struct request *r, struct turn *t, const struct 
     buf_reset(&value);
     if (result == 0) {
         struct buf key = {0};
-        static const uint8_t number[4] = {0};
+        static const uint8_t event_number[4] = {0};
         struct command_event_row event = {.state = COMMAND_STATE_DONE,
                                           .at_ms = t->wall_us / KITH_MS};
         command_event_row_encode(&value, &event);
         buf_append(&key, r->core->self.b, sizeof(r->core->self.b));
         buf_append(&key, id->b, sizeof(id->b));
-        buf_append(&key, number, sizeof(number));
+        buf_append(&key, event_number, sizeof(event_number));
         result =
             state_put(t->state, TABLE_ID_COMMAND_EVENT, buf_bytes(&key), buf_bytes(&value), 0, 0);
         buf_deinit(&key);
@@ -248,8 +248,8 @@ static const struct member *find_member_to_forget(const struct request *r, struc
 static bool needs_majority(const struct request *r, const struct turn *t, const struct member *m,
                            bool revoke)
 {
-    return !revoke && votes_count(t->state) > 2 &&
-           votes_lack_majority_with(t->state, r->core->members, &m->id) &&
+    return !revoke && votes_voter_count(t->state) > 2 &&
+           votes_is_in_stalled_set(t->state, r->core->members, &m->id) &&
            !PLANTED(PLANT_MINORITY_FORGETS);
 }
 
@@ -287,7 +287,7 @@ static void handle_forget(const struct request *r, struct turn *t, const struct 
     struct ulid node = m->id;
     struct changed changed = {.command = ulid_is_zero(&forget.id) ? turn_ulid(t) : forget.id};
     if (record_command(r, t, in, &changed.command, forget.node) != 0 ||
-        core_forget(r->core, t, m, forget.revoke, "forgotten by an operator") != 0) {
+        core_forget_member(r->core, t, m, forget.revoke, "forgotten by an operator") != 0) {
         turn_fail(t, in, FAIL_CODE_NOT_READY,
                   "this host cannot write now: check its clock, or use another host");
         return;
@@ -295,12 +295,12 @@ static void handle_forget(const struct request *r, struct turn *t, const struct 
     if (forget.revoke)
         admit_revoke(r->admit, t, &node);
     changed.text = bytes_str(
-        forgotten_text(forget.revoke, votes_lack_majority_with(t->state, r->core->members, &node)));
+        forgotten_text(forget.revoke, votes_is_in_stalled_set(t->state, r->core->members, &node)));
     r->done->ack = forget.ack;
     changed_encode(&r->done->changed, &changed);
 }
 
-bool gossip_request(const struct request *r, struct turn *t, const struct incoming *in)
+bool gossip_request_handle(const struct request *r, struct turn *t, const struct incoming *in)
 {
     switch (in->envelope->kind) {
     case WIRE_GET_MEMBERS:

@@ -8,7 +8,7 @@
 
 /* A response that is deferred until the command has reached other hosts. src/core/peer passes it to
  * src/core/control, which waits for the acknowledgements. */
-struct request_done {
+struct deferred_response {
     struct ack ack;
     struct buf changed; /* the encoded `changed` response; empty if nothing is deferred */
 };
@@ -18,10 +18,10 @@ struct request {
     struct admit *admit;
     struct joiner *joiner;
     const struct detect *detect;
-    struct request_done *done; /* output, owned by the caller */
+    struct deferred_response *done; /* output, owned by the caller */
 };
 
 /* Returns false for other message kinds. */
-bool gossip_request(const struct request *r, struct turn *t, const struct incoming *in);
+bool gossip_request_handle(const struct request *r, struct turn *t, const struct incoming *in);
 
 #endif

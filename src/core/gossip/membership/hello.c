@@ -50,7 +50,7 @@ static void send_hello_ok(struct hello_context *h, struct turn *t, const struct 
                           const struct key32 *key, bool node)
 {
     bool is_rotated = h->rotated->chain.n > 0;
-    struct buf news = {0};
+    struct buf rotations = {0};
     struct bytes *records = mem_alloc(HELLO_ROWS_MAX * sizeof(*records));
     size_t bytes_left = HELLO_ROWS_BYTES;
     size_t n = 0;
@@ -62,20 +62,20 @@ static void send_hello_ok(struct hello_context *h, struct turn *t, const struct 
         n = collect_records(t, TABLE_ID_VERDICT, records, n, &bytes_left);
     }
     if (node && is_rotated)
-        (void)rotated_encode_news(&news, h->rotated, t->state, key);
+        (void)rotated_encode_news(&rotations, h->rotated, t->state, key);
 
     struct hello_ok ok = {
         .cluster = t->post->cluster,
         .ring_public = is_rotated ? h->rotated->ring.public_key : h->ring_public,
-        .rotated = buf_bytes(&news),
+        .rotated = buf_bytes(&rotations),
         .ring_secret = node ? h->ring_secret : (struct key32){{0}},
         .rows = records,
         .rows_n = (uint32_t)n,
-        .set_pending = node && !h->core->insecure && first_start_set_is_pending(h->core, t),
+        .set_pending = node && !h->core->insecure && first_start_expects_voters(h->core, t),
     };
     struct buf payload = {0};
     hello_ok_encode(&payload, &ok);
-    uint64_t token = state_unstored(t->state);
+    uint64_t token = state_unstored_token(t->state);
     uint64_t before = effects_wait(t->out, token);
     post_reply(t->post, t->out, in->route, WIRE_HELLO_OK, buf_bytes(&payload),
                in->envelope->correlation);
@@ -84,7 +84,7 @@ static void send_hello_ok(struct hello_context *h, struct turn *t, const struct 
         newcomers_add(&h->core->newcomers, t->now_us, in->route, token);
     keys_wipe(payload.data, payload.len);
     buf_deinit(&payload);
-    buf_deinit(&news);
+    buf_deinit(&rotations);
     mem_free(records);
 }
 
@@ -138,7 +138,7 @@ void hello_receive(struct hello_context *h, const struct hello_sender *sender, s
                    const struct incoming *in)
 {
     struct token_bucket *own = &h->by_key[sender->key.b[0] % HELLO_BUCKETS];
-    if (in->route == 0 || !h->core->member)
+    if (in->route == 0 || !h->core->is_member)
         return;
     /* No rate limit: without verification or rows, this costs no more than any other request. */
     if (sender->known_client) {

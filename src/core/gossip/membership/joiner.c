@@ -103,7 +103,7 @@ static void become_member(struct joiner *j, struct turn *t, const struct key32 *
     admit_set_ring(j->admit, &j->ring_public, ring_secret);
     rekey_activate(j->rekey, t, &(struct curve_pair){j->ring_public, *ring_secret},
                    state_token(t->state));
-    j->core->member = true;
+    j->core->is_member = true;
 }
 
 /* A founder has no peer to admit it, so it writes its own admission row. */
@@ -112,7 +112,7 @@ static void join_as_founder(struct joiner *j, struct turn *t, const struct token
     struct curve_pair token_pair;
     if (token->rotated.len > 0) {
         keys_curve_pair_from_secret(&token_pair, &token->secret);
-        rekey_apply_news(j->rekey, t, token->rotated, &token_pair);
+        rekey_apply_rotations(j->rekey, t, token->rotated, &token_pair);
         keys_wipe(&token_pair, sizeof(token_pair));
     }
     become_member(j, t, &token->ring_secret);
@@ -142,12 +142,13 @@ static bool has_newer_token(const struct event_start *start)
     struct token token;
     struct grant grant;
     struct arena mem = {0};
-    bool has = start->token.len > 0 &&
-               token_open(&token, &grant, start->token, /* wall_ms= */ 0, &mem) == 0 &&
-               grant.kind == PRINCIPAL_KIND_NODE && token.rotation > rotated_stored_count(start) &&
-               bytes_equal(ulid_bytes(&grant.cluster), find_local_row(start, "cluster/id"));
+    bool is_newer = start->token.len > 0 &&
+                    token_open(&token, &grant, start->token, /* wall_ms= */ 0, &mem) == 0 &&
+                    grant.kind == PRINCIPAL_KIND_NODE &&
+                    token.rotation > rotated_stored_count(start) &&
+                    bytes_equal(ulid_bytes(&grant.cluster), find_local_row(start, "cluster/id"));
     arena_deinit(&mem);
-    return has;
+    return is_newer;
 }
 
 /* Starts with the keys that a previous run stored. Returns false if they are missing or outdated. */
@@ -169,7 +170,7 @@ static bool start_with_stored_keys(struct joiner *j, struct turn *t,
     struct bytes certificate = find_local_row(start, "ring/certificate");
     buf_append(&j->certificate, certificate.data, certificate.len);
     j->can_send_hello = certificate.len > 0;
-    j->core->member = true;
+    j->core->is_member = true;
     return true;
 }
 
@@ -288,7 +289,7 @@ void joiner_start(struct joiner *j, struct turn *t, const struct event_start *st
     if (start->insecure) {
         set_cluster(t, ulid_is_zero(&start->cluster) ? &insecure_cluster : &start->cluster);
         j->can_send_hello = true;
-        j->core->member = true;
+        j->core->is_member = true;
     } else if (start_with_stored_keys(j, t, start)) {
         seeds_add_stored(&j->seeds, t->now_us, find_local_row(start, SEEDS_LOCAL));
         if (start->token.len > 0)
@@ -302,11 +303,11 @@ void joiner_start(struct joiner *j, struct turn *t, const struct event_start *st
     }
     for (uint32_t i = 0; i < start->seeds_n; i++)
         (void)seeds_add(&j->seeds, t->now_us, start->seeds[i]);
-    if (j->core->forgotten_stamp != 0 || !j->core->member)
+    if (j->core->forgotten_stamp != 0 || !j->core->is_member)
         add_members_as_seeds(j, t);
     seeds_stagger(&j->seeds, t->now_us, t->rng);
     first_start_update(j->core, t, &j->seeds);
-    bool may_wait = j->can_send_hello && (j->seeds.n > 0 || !j->core->member);
+    bool may_wait = j->can_send_hello && (j->seeds.n > 0 || !j->core->is_member);
     j->warn_at_us = may_wait ? t->now_us + JOINER_WARN_AFTER : KITH_NEVER;
 }
 
@@ -320,7 +321,7 @@ static void handle_hello_refused(struct joiner *j, struct turn *t, const struct 
                            "refuses to admit this host: " BYTES_FMT, BYTES_ARG(r.why));
         struct seed *seed = seeds_find(&j->seeds, in->from);
         if (r.final && seed)
-            seed->at_us = t->now_us + SEEDS_REFUSED_DELAY;
+            seed->next_check_us = t->now_us + SEEDS_REFUSED_DELAY;
     }
     arena_deinit(&mem);
 }
@@ -331,9 +332,9 @@ static void handle_hello_refused(struct joiner *j, struct turn *t, const struct 
 static void schedule_first_sync(struct joiner *j, const struct turn *t, const struct incoming *in)
 {
     struct core *c = j->core;
-    if (members_alive(c->members) <= 1) {
-        c->settles_us = t->now_us + NEWCOMERS_SETTLE;
-        c->settles_latest_us = t->now_us + NEWCOMERS_SETTLE_MAX;
+    if (members_alive_count(c->members) <= 1) {
+        c->connect_after_us = t->now_us + NEWCOMERS_SETTLE;
+        c->connect_after_max_us = t->now_us + NEWCOMERS_SETTLE_MAX;
         buf_reset(&c->seed_uri);
         buf_append(&c->seed_uri, in->from.data, in->from.len);
     }
@@ -345,7 +346,7 @@ static kith_time first_sync_at_us(const struct joiner *j)
 {
     if (ulid_is_zero(&j->accepted_by))
         return KITH_NEVER;
-    return j->core->settles_us == 0 ? 0 : j->core->settles_us + FIRST_SYNC_DELAY;
+    return j->core->connect_after_us == 0 ? 0 : j->core->connect_after_us + FIRST_SYNC_DELAY;
 }
 
 static void handle_hello_ok(struct joiner *j, struct turn *t, const struct incoming *in)
@@ -360,8 +361,8 @@ static void handle_hello_ok(struct joiner *j, struct turn *t, const struct incom
                            err.why);
     } else if (seed && ulid_equal(&ok.cluster, &t->post->cluster)) {
         seeds_record_response(seed, t->now_us, &in->who.id);
-        rekey_apply_news(j->rekey, t, ok.rotated, /* recipient= */ NULL);
-        if (!j->core->member) {
+        rekey_apply_rotations(j->rekey, t, ok.rotated, /* recipient= */ NULL);
+        if (!j->core->is_member) {
             const struct key32 *ring =
                 ok.rotated.len > 0 ? &rekey_rotations(j->rekey)->ring.public_key : &j->ring_public;
             secret_missing = key32_is_zero(&ok.ring_secret) || !keys_equal(&ok.ring_public, ring);
@@ -387,7 +388,7 @@ bool joiner_receive(struct joiner *j, struct turn *t, const struct incoming *in)
         handle_hello_refused(j, t, in);
     else
         return false;
-    if (j->core->first_start.silent.len == 0)
+    if (j->core->first_start.awaited_seeds.len == 0)
         j->warn_at_us = KITH_NEVER;
     return true;
 }
@@ -414,24 +415,25 @@ void joiner_receive_own(struct joiner *j, struct turn *t, const struct envelope 
 /* Other hosts are still joining: delay this peer's connections so that their handshakes go first. */
 static void postpone_connections(struct core *c, kith_time now_us)
 {
-    if (now_us < c->settles_us)
-        c->settles_us = kith_time_min(now_us + NEWCOMERS_SETTLE, c->settles_latest_us);
+    if (now_us < c->connect_after_us)
+        c->connect_after_us = kith_time_min(now_us + NEWCOMERS_SETTLE, c->connect_after_max_us);
 }
 
-void joiner_changed(struct joiner *j, struct turn *t, const struct ulid *member)
+void joiner_on_change(struct joiner *j, struct turn *t, const struct ulid *member)
 {
     if (member && j->core->from_seed)
         postpone_connections(j->core, t->now_us);
     if (j->core->first_start.stage == FIRST_START_OVER)
         return;
     first_start_update(j->core, t, &j->seeds);
-    if (!member || !core_alive(j->core, member))
+    if (!member || !core_is_alive(j->core, member))
         return;
     for (uint32_t i = 0; i < j->seeds.n; i++) { /* the member may be an awaited seed */
         struct seed *seed = &j->seeds.list[i];
 
-        if (first_start_awaits(j->core, seed))
-            seed->at_us = kith_time_min(seed->at_us, t->now_us + JOINER_RETRY_DELAY);
+        if (first_start_awaits_seed(j->core, seed))
+            seed->next_check_us =
+                kith_time_min(seed->next_check_us, t->now_us + JOINER_RETRY_DELAY);
     }
 }
 
@@ -439,23 +441,23 @@ void joiner_changed(struct joiner *j, struct turn *t, const struct ulid *member)
 static void warn_no_seed(struct joiner *j, struct turn *t)
 {
     struct buf names = {0};
-    if (members_alive(j->core->members) <= 1 && seeds_list_unreachable(&j->seeds, &names))
+    if (members_alive_count(j->core->members) <= 1 && seeds_list_unreachable(&j->seeds, &names))
         effect_log(
             t->out, LOG_WARN_,
             "%s: none of the seeds answers (%s); check that kithd runs there and that no firewall "
             "blocks its ports. After `kith cluster rotate` this host may need a new token",
-            j->core->member ? "this host is alone" : "cannot join yet", buf_cstr(&names));
-    else if (!j->core->member && seeds_all_lead_to(&j->seeds, &j->core->self))
+            j->core->is_member ? "this host is alone" : "cannot join yet", buf_cstr(&names));
+    else if (!j->core->is_member && seeds_all_lead_to(&j->seeds, &j->core->self))
         effect_log(t->out, LOG_WARN_,
                    "cannot join yet: this host is its only seed; add another with --seed or `kith "
                    "join ADDR`");
-    if (j->core->first_start.silent.len > 0)
+    if (j->core->first_start.awaited_seeds.len > 0)
         effect_log(
             t->out, LOG_WARN_,
             "this host started empty and waits for its seeds (%s): until all of them answer, "
             "it runs no jobs and grants no locks. If the cluster is new and they will not "
             "come, run `kith voters reset`",
-            buf_cstr(&j->core->first_start.silent));
+            buf_cstr(&j->core->first_start.awaited_seeds));
     buf_deinit(&names);
     j->warn_at_us = t->now_us + KITH_HOUR;
 }
@@ -463,39 +465,39 @@ static void warn_no_seed(struct joiner *j, struct turn *t)
 static void try_seed(struct joiner *j, struct turn *t, struct seed *s)
 {
     struct core *c = j->core;
-    bool has_turn = seeds_may_retry(s, c->members, t->rng);
-    bool lost = c->member && seeds_needs_hello(&j->seeds, s, c->members, t->now_us);
-    bool needed = !c->member || first_start_awaits(c, s) || first_start_must_requery(c);
+    bool may_retry = seeds_may_retry(s, c->members, t->rng);
+    bool lost = c->is_member && seeds_needs_hello(&j->seeds, s, c->members, t->now_us);
+    bool needed = !c->is_member || first_start_awaits_seed(c, s) || first_start_must_requery(c);
 
-    if (needed || (lost && has_turn))
+    if (needed || (lost && may_retry))
         send_hello(j, t, s);
-    seeds_reschedule(s, t->now_us, needed || lost, c->member, t->rng);
+    seeds_reschedule(s, t->now_us, needed || lost, c->is_member, t->rng);
 }
 
 /* A newcomer uses the connection of its hello. A returning member uses a regular, lasting connection. */
 static void announce_self(struct joiner *j, struct turn *t)
 {
     j->must_announce = false;
-    if (j->core->settles_us > t->now_us)
+    if (j->core->connect_after_us > t->now_us)
         self_send_row_to_seed(j->self, t, buf_bytes(&j->core->seed_uri));
     else
-        self_send_row(j->self, t, core_uri(j->core, &j->accepted_by, ADDR_ROLE_BULK));
+        self_send_row(j->self, t, core_member_uri(j->core, &j->accepted_by, ADDR_ROLE_BULK));
 }
 
-void joiner_time(struct joiner *j, struct turn *t)
+void joiner_on_time(struct joiner *j, struct turn *t)
 {
     if (t->now_us >= j->warn_at_us)
         warn_no_seed(j, t);
     if (j->must_announce)
         announce_self(j, t);
     if (t->now_us >= first_sync_at_us(j)) {
-        struct bytes uri = core_uri(j->core, &j->accepted_by, ADDR_ROLE_BULK);
+        struct bytes uri = core_member_uri(j->core, &j->accepted_by, ADDR_ROLE_BULK);
         if (uri.len > 0)
             sync_with(j->core->sync, t, uri);
         j->accepted_by = (struct ulid){{0}};
     }
     for (uint32_t i = 0; j->can_send_hello && !j->core->leaving && i < j->seeds.n; i++) {
-        if (j->seeds.list[i].at_us <= t->now_us)
+        if (j->seeds.list[i].next_check_us <= t->now_us)
             try_seed(j, t, &j->seeds.list[i]);
     }
 }

@@ -37,12 +37,12 @@ bool joiner_receive(struct joiner *j, struct turn *t, const struct incoming *in)
 /* Handles a frame that this peer sent to itself, which shows that it is one of its own seeds. */
 void joiner_receive_own(struct joiner *j, struct turn *t, const struct envelope *own);
 /* Call it when `member` has changed, or with NULL when the voter set has changed. */
-void joiner_changed(struct joiner *j, struct turn *t, const struct ulid *member);
+void joiner_on_change(struct joiner *j, struct turn *t, const struct ulid *member);
 
 /* Adds the address as a seed. Returns the result of seeds_add_address(). */
 int joiner_add_seed(struct joiner *j, struct turn *t, struct bytes addr);
 
-void joiner_time(struct joiner *j, struct turn *t);
+void joiner_on_time(struct joiner *j, struct turn *t);
 kith_time joiner_deadline(const struct joiner *j);
 
 #endif

@@ -6,10 +6,10 @@
 
 #include <string.h>
 
-void member_events_deinit(struct member_events *n)
+void member_events_deinit(struct member_events *ev)
 {
-    mem_free(n->lost.list);
-    mem_free(n->back.list);
+    mem_free(ev->lost.list);
+    mem_free(ev->returned.list);
 }
 
 static void report_member(struct turn *t, struct bytes name, const struct member *now)
@@ -23,7 +23,7 @@ static void report_member(struct turn *t, struct bytes name, const struct member
                 now->restarting ? "member-restarting" : event_name[now->state], name,
                 "incarnation %llu", (unsigned long long)now->incarnation);
     effect_log(t->out, LOG_INFO_, BYTES_FMT " is %s", BYTES_ARG(name),
-               now->forgotten ? "forgotten" : member_state_shown(now->state, now->restarting));
+               now->forgotten ? "forgotten" : member_state_label(now->state, now->restarting));
 }
 
 static void print_member_names(const struct member_events_burst *b, const struct core *core,
@@ -32,7 +32,7 @@ static void print_member_names(const struct member_events_burst *b, const struct
     struct ulid_text text;
     for (size_t i = 0; i < b->n && i < MEMBER_EVENTS_NAMED; i++)
         buf_printf(ret, "%s" BYTES_FMT, i > 0 ? ", " : "",
-                   BYTES_ARG(core_name(core, &b->list[i].id, &text)));
+                   BYTES_ARG(core_member_name(core, &b->list[i].id, &text)));
     if (b->n > MEMBER_EVENTS_NAMED)
         buf_printf(ret, " and %zu more", b->n - MEMBER_EVENTS_NAMED);
 }
@@ -44,7 +44,7 @@ static void report_individually(const struct member_events_burst *b, const struc
     for (size_t i = 0; i < b->n; i++) {
         const struct member *m = members_get(core->members, &b->list[i].id);
         if (m && !b->list[i].reported)
-            report_member(t, core_name(core, &m->id, &text), m);
+            report_member(t, core_member_name(core, &m->id, &text), m);
     }
 }
 
@@ -68,17 +68,18 @@ static void report_burst(struct member_events_burst *b, const struct core *core,
     b->n = b->reported = 0;
 }
 
-static void report_lost(struct member_events *n, const struct core *core, struct turn *t)
+static void report_lost(struct member_events *ev, const struct core *core, struct turn *t)
 {
-    size_t total = members_alive(core->members) + n->lost.n;
-    bool split = 100 * (size_t)n->lost.n >= MEMBER_EVENTS_SPLIT_PERCENT * total;
-    report_burst(&n->lost, core, t, split ? "cluster-split" : "members-lost",
+    size_t total = members_alive_count(core->members) + ev->lost.n;
+    bool split = 100 * (size_t)ev->lost.n >= MEMBER_EVENTS_SPLIT_PERCENT * total;
+    report_burst(&ev->lost, core, t, split ? "cluster-split" : "members-lost",
                  "died or became unreachable", total);
 }
 
-static void report_returned(struct member_events *n, const struct core *core, struct turn *t)
+static void report_returned(struct member_events *ev, const struct core *core, struct turn *t)
 {
-    report_burst(&n->back, core, t, "members-back", "are back", members_alive(core->members));
+    report_burst(&ev->returned, core, t, "members-back", "are back",
+                 members_alive_count(core->members));
 }
 
 static bool is_burst_over(const struct member_events_burst *b, kith_time now_us)
@@ -124,7 +125,7 @@ static bool move_between_bursts(struct member_events_burst *from, struct member_
     return removal == WAS_REPORTED || (removal == NOT_IN_BURST && add_to_burst(to, id, now_us));
 }
 
-void member_events_record(struct member_events *n, const struct core *core, struct turn *t,
+void member_events_record(struct member_events *ev, const struct core *core, struct turn *t,
                           const struct member *before, const struct member *now)
 {
     struct ulid_text text;
@@ -133,26 +134,27 @@ void member_events_record(struct member_events *n, const struct core *core, stru
     if ((now->state == before->state && !overdue) || now->state == MEMBER_STATE_UNKNOWN ||
         now->state == MEMBER_STATE_SUSPECT)
         return;
-    struct bytes name = core_name(core, &now->id, &text);
-    member_events_time(n, core, t);
+    struct bytes name = core_member_name(core, &now->id, &text);
+    member_events_on_time(ev, core, t);
     if (now->state == MEMBER_STATE_DEAD && !now->forgotten && !now->restarting)
-        individually = move_between_bursts(&n->back, &n->lost, &now->id, t->now_us);
+        individually = move_between_bursts(&ev->returned, &ev->lost, &now->id, t->now_us);
     else if (now->state == MEMBER_STATE_ALIVE && before->state == MEMBER_STATE_DEAD)
-        individually = move_between_bursts(&n->lost, &n->back, &now->id, t->now_us);
+        individually = move_between_bursts(&ev->lost, &ev->returned, &now->id, t->now_us);
     if (individually)
         report_member(t, name, now);
 }
 
-void member_events_time(struct member_events *n, const struct core *core, struct turn *t)
+void member_events_on_time(struct member_events *ev, const struct core *core, struct turn *t)
 {
-    if (is_burst_over(&n->lost, t->now_us))
-        report_lost(n, core, t);
-    if (is_burst_over(&n->back, t->now_us))
-        report_returned(n, core, t);
+    if (is_burst_over(&ev->lost, t->now_us))
+        report_lost(ev, core, t);
+    if (is_burst_over(&ev->returned, t->now_us))
+        report_returned(ev, core, t);
 }
 
-kith_time member_events_deadline(const struct member_events *n)
+kith_time member_events_deadline(const struct member_events *ev)
 {
-    kith_time at_us = n->lost.n > 0 ? n->lost.last_us + MEMBER_EVENTS_QUIET : KITH_NEVER;
-    return n->back.n > 0 ? kith_time_min(at_us, n->back.last_us + MEMBER_EVENTS_QUIET) : at_us;
+    kith_time at_us = ev->lost.n > 0 ? ev->lost.last_us + MEMBER_EVENTS_QUIET : KITH_NEVER;
+    return ev->returned.n > 0 ? kith_time_min(at_us, ev->returned.last_us + MEMBER_EVENTS_QUIET)
+                              : at_us;
 }

@@ -33,14 +33,14 @@ struct member_events_burst {
 };
 
 struct member_events { /* valid when zeroed */
-    struct member_events_burst lost, back;
+    struct member_events_burst lost, returned;
 };
 
-void member_events_deinit(struct member_events *n);
+void member_events_deinit(struct member_events *ev);
 /* A member's state changed from `before`. */
-void member_events_record(struct member_events *n, const struct core *core, struct turn *t,
+void member_events_record(struct member_events *ev, const struct core *core, struct turn *t,
                           const struct member *before, const struct member *now);
-void member_events_time(struct member_events *n, const struct core *core, struct turn *t);
-kith_time member_events_deadline(const struct member_events *n);
+void member_events_on_time(struct member_events *ev, const struct core *core, struct turn *t);
+kith_time member_events_deadline(const struct member_events *ev);
 
 #endif

@@ -3,14 +3,14 @@
 static bool has_lowest_live_id(const struct core *core)
 {
     const struct member *m = members_first(core->members);
-    while (m && !core_alive(core, &m->id))
+    while (m && !core_is_alive(core, &m->id))
         m = members_next(core->members, m);
     return m && ulid_equal(&m->id, &core->self);
 }
 
 static kith_time horizon_us(const struct reaper *r)
 {
-    return r->dead_us > 0 ? r->dead_us : REAP_DEAD;
+    return r->horizon_us > 0 ? r->horizon_us : REAP_DEAD_AFTER;
 }
 
 static bool is_reapable(const struct reaper *r, const struct member *m, kith_time wall_us)
@@ -18,31 +18,31 @@ static bool is_reapable(const struct reaper *r, const struct member *m, kith_tim
     kith_time gone_us = wall_us - m->changed_wall_us;
     if (!m->row || m->forgotten)
         return false;
-    return (m->state == MEMBER_STATE_LEFT && gone_us >= REAP_LEFT) ||
+    return (m->state == MEMBER_STATE_LEFT && gone_us >= REAP_LEFT_AFTER) ||
            (m->state == MEMBER_STATE_DEAD && gone_us >= horizon_us(r));
 }
 
 static void forget_member(struct core *core, struct turn *t, const struct member *m)
 {
     struct ulid_text text;
-    struct bytes name = core_name(core, &m->id, &text);
+    struct bytes name = core_member_name(core, &m->id, &text);
     bool left = m->state == MEMBER_STATE_LEFT;
     const char *why = left ? "left a day ago" : "dead for longer than the horizon";
-    if (core_forget(core, t, m, /* permanent= */ false, why) == 0)
+    if (core_forget_member(core, t, m, /* permanent= */ false, why) == 0)
         effect_log(t->out, LOG_INFO_, BYTES_FMT " is forgotten: %s", BYTES_ARG(name), why);
 }
 
-void reap_time(struct reaper *r, struct core *core, struct turn *t)
+void reap_on_time(struct reaper *r, struct core *core, struct turn *t)
 {
     if (t->now_us < r->next_check_us)
         return;
     r->next_check_us = t->now_us + kith_time_min(REAP_INTERVAL, horizon_us(r));
-    if (!core->member || core->leaving || !has_lowest_live_id(core))
+    if (!core->is_member || core->leaving || !has_lowest_live_id(core))
         return;
     const struct member *m = members_first(core->members);
     for (; m; m = members_next(core->members, m)) {
         if (is_reapable(r, m, t->wall_us) &&
-            !votes_lack_majority_with(t->state, core->members, &m->id))
+            !votes_is_in_stalled_set(t->state, core->members, &m->id))
             forget_member(core, t, m);
     }
 }

@@ -16,16 +16,16 @@
  */
 #include "core/gossip/common/core.h"
 
-#define REAP_LEFT     (24 * KITH_HOUR)
-#define REAP_DEAD     (30 * 24 * KITH_HOUR) /* the default horizon */
-#define REAP_INTERVAL (10 * KITH_MIN)
+#define REAP_LEFT_AFTER (24 * KITH_HOUR)
+#define REAP_DEAD_AFTER (30 * 24 * KITH_HOUR) /* the default horizon */
+#define REAP_INTERVAL   (10 * KITH_MIN)
 
-struct reaper {        /* valid when zeroed */
-    kith_time dead_us; /* 0: REAP_DEAD_AFTER */
+struct reaper {           /* valid when zeroed */
+    kith_time horizon_us; /* 0: REAP_DEAD_AFTER */
     kith_time next_check_us;
 };
 
-void reap_time(struct reaper *r, struct core *core, struct turn *t);
+void reap_on_time(struct reaper *r, struct core *core, struct turn *t);
 kith_time reap_deadline(const struct reaper *r);
 
 #endif

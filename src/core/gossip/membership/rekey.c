@@ -16,7 +16,7 @@ struct rekey {
     struct rotated known;
     struct key32 first_issuer, first_ring; /* the original public keys */
     uint32_t active;                       /* number of the rotation whose key the sockets use */
-    kith_time switch_us, push_us;
+    kith_time switch_at_us, push_at_us;
     struct token_bucket checks;
 };
 
@@ -25,7 +25,7 @@ struct rekey *rekey_new(struct core *core)
     struct rekey *r = mem_alloc(sizeof(*r));
 
     r->core = core;
-    r->switch_us = r->push_us = KITH_NEVER;
+    r->switch_at_us = r->push_at_us = KITH_NEVER;
     return r;
 }
 
@@ -91,7 +91,7 @@ static bool next_host(struct host_iter *h, const struct rekey *r, const struct t
     while (rotated_walk_hosts(t->state, &h->row, &h->key, &admission)) {
         h->member = members_get(r->core->members, &admission.id);
         if (h->member && h->member->row && !h->member->forgotten && !admission.revoked &&
-            !rotated_excludes(&r->known, &h->key))
+            !rotated_is_revoked(&r->known, &h->key))
             return true;
     }
     return false;
@@ -116,9 +116,9 @@ static void emit_ring_keys(struct turn *t, const struct curve_pair *ring, uint64
 static void schedule_push(struct rekey *r, struct turn *t)
 {
     kith_time every_us =
-        REKEY_PUSH_INTERVAL * (kith_time)((members_alive(r->core->members) + 3) / 4);
+        REKEY_PUSH_INTERVAL * (kith_time)((members_alive_count(r->core->members) + 3) / 4);
 
-    r->push_us = t->now_us + REKEY_PUSH_INTERVAL / 2 + rng_between(t->rng, 0, every_us);
+    r->push_at_us = t->now_us + REKEY_PUSH_INTERVAL / 2 + rng_between(t->rng, 0, every_us);
 }
 
 void rekey_activate(struct rekey *r, struct turn *t, const struct curve_pair *first, uint64_t wait)
@@ -135,14 +135,14 @@ void rekey_activate(struct rekey *r, struct turn *t, const struct curve_pair *fi
     keys_curve_pair_from_secret(&derived, &first->secret);
     r->first_ring = derived.public_key;
     keys_wipe(&derived, sizeof(derived));
-    r->push_us = t->now_us;
+    r->push_at_us = t->now_us;
 }
 
 static void switch_keys(struct rekey *r, struct turn *t)
 {
-    r->switch_us = KITH_NEVER;
+    r->switch_at_us = KITH_NEVER;
     r->active = r->known.chain.n;
-    emit_ring_keys(t, &r->known.ring, state_unstored(t->state));
+    emit_ring_keys(t, &r->known.ring, state_unstored_token(t->state));
     publish_own_number(r, t);
     schedule_push(r, t);
     effect_log(t->out, LOG_INFO_,
@@ -167,7 +167,8 @@ static void publish_rotation(const struct rekey *r, struct turn *t)
     struct buf value = {0};
 
     for (struct host_iter h = {0}; next_host(&h, r, t);) {
-        if (h.member->state != MEMBER_STATE_ALIVE || !sealed_key(sealed, secret, &h.key, secret))
+        if (h.member->state != MEMBER_STATE_ALIVE ||
+            !sealed_key_make(sealed, secret, &h.key, secret))
             continue;
         ring_box_row_encode(&value, &(struct ring_box_row){bytes_of(sealed, sizeof(sealed))});
         put_row(r, t, bytes_of(h.key.b, sizeof(h.key.b)), &value);
@@ -191,13 +192,13 @@ static int apply_rotation(struct rekey *r, struct turn *t, const struct ring_new
     int problem =
         rotated_apply(&r->known, t, news, &r->first_issuer, recipient ? recipient : &r->known.own);
 
-    if (problem != 0 || !r->core->member)
+    if (problem != 0 || !r->core->is_member)
         return problem;
     bool together = in_registry || has_live_peers(r, t);
 
     if (together && !in_registry)
         publish_rotation(r, t);
-    r->switch_us = t->now_us + (together ? REKEY_DELAY : 0);
+    r->switch_at_us = t->now_us + (together ? REKEY_DELAY : 0);
     return 0;
 }
 
@@ -215,8 +216,8 @@ static int apply_encoded(struct rekey *r, struct turn *t, struct bytes encoded,
     return problem;
 }
 
-void rekey_apply_news(struct rekey *r, struct turn *t, struct bytes news,
-                      const struct curve_pair *recipient)
+void rekey_apply_rotations(struct rekey *r, struct turn *t, struct bytes news,
+                           const struct curve_pair *recipient)
 {
     if (news.len > 0)
         (void)apply_encoded(r, t, news, recipient);
@@ -279,47 +280,47 @@ static void push_to_lagging(struct rekey *r, struct turn *t)
     }
     for (uint32_t i = 0; i < behind && i < REKEY_PUSH_MAX; i++)
         push_rotation(r, t, &sample[i]);
-    r->push_us = KITH_NEVER;
+    r->push_at_us = KITH_NEVER;
     if (behind > 0)
         schedule_push(r, t);
 }
 
-void rekey_row_changed(struct rekey *r, struct turn *t, const struct row *row)
+void rekey_on_row(struct rekey *r, struct turn *t, const struct row *row)
 {
     if (row->table == TABLE_ID_ROTATION)
         apply_from_rows(r, t, row);
     else if ((row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_ADMISSION) && r->active > 0 &&
-             r->push_us == KITH_NEVER)
+             r->push_at_us == KITH_NEVER)
         schedule_push(r, t); /* the member may have joined behind a partition */
 }
 
-void rekey_time(struct rekey *r, struct turn *t)
+void rekey_on_time(struct rekey *r, struct turn *t)
 {
-    if (t->now_us >= r->switch_us)
+    if (t->now_us >= r->switch_at_us)
         switch_keys(r, t);
-    if (t->now_us >= r->push_us)
+    if (t->now_us >= r->push_at_us)
         push_to_lagging(r, t);
 }
 
 kith_time rekey_deadline(const struct rekey *r)
 {
-    return kith_time_min(r->switch_us, r->push_us);
+    return kith_time_min(r->switch_at_us, r->push_at_us);
 }
 
 /* ---- frames ---- */
 
 static void handle_ring_news(struct rekey *r, struct turn *t, const struct incoming *in)
 {
-    if (!r->core->member ||
+    if (!r->core->is_member ||
         !token_bucket_take(&r->checks, checks_rate, t->now_us, 1, /* reserve_permille= */ 0))
         return;
     int problem = apply_encoded(r, t, in->payload, /* recipient= */ NULL);
 
     if (problem != 0 && problem != ROTATION_KNOWN)
-        refusal_log_refuse(&r->core->refusal_log, t, REFUSAL_PAYLOAD, in->from,
-                           "announces new keys that %s",
-                           problem == ROTATED_SEALED ? "this host cannot decrypt"
-                                                     : "do not follow from this host's keys");
+        refusal_log_refuse(
+            &r->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "announces new keys that %s",
+            problem == ROTATED_UNDECRYPTABLE ? "this host cannot decrypt"
+                                             : "do not follow from this host's keys");
 }
 
 static void handle_get_rotation(const struct rekey *r, struct turn *t, const struct incoming *in)
@@ -334,7 +335,7 @@ static void handle_get_rotation(const struct rekey *r, struct turn *t, const str
         .ring_public = n ? r->known.ring.public_key : r->first_ring,
         .behind = names,
         .seal_to = r->known.own.public_key,
-        .may = members_feature(r->core->members) >= FEATURE_ROTATION,
+        .may = members_feature_level(r->core->members) >= FEATURE_ROTATION,
     };
     struct buf out = {0};
 
@@ -361,13 +362,13 @@ static const char *try_put_rotation(struct rekey *r, struct turn *t, const struc
     if (put_rotation_decode(&request, in->payload, mem, &err) != 0 ||
         ring_news_decode(&news, request.news, mem, &err) != 0)
         return "the rotation cannot be read";
-    if (members_feature(r->core->members) < FEATURE_ROTATION)
+    if (members_feature_level(r->core->members) < FEATURE_ROTATION)
         return "hosts with an earlier version of Kith would be locked out: upgrade them first";
     int problem = apply_rotation(r, t, &news, /* recipient= */ NULL, /* in_registry= */ true);
 
     if (problem == 0)
         publish_rotation(r, t);
-    if (problem == ROTATED_SEALED)
+    if (problem == ROTATED_UNDECRYPTABLE)
         return "the new keys were encrypted for another host: run the command again";
     return problem == 0 || problem == ROTATION_KNOWN
                ? NULL
@@ -384,7 +385,7 @@ static void handle_put_rotation(struct rekey *r, struct turn *t, const struct in
     if (failure)
         turn_fail(t, in, FAIL_CODE_REJECTED, "%s", failure);
     else
-        turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+        turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
     arena_deinit(&mem);
 }
@@ -399,7 +400,7 @@ bool rekey_receive(struct rekey *r, struct turn *t, const struct incoming *in)
         handle_ring_news(r, t, in);
     else if (r->core->insecure)
         turn_fail(t, in, FAIL_CODE_REJECTED, "this cluster runs with --insecure and has no keys");
-    else if (!r->core->member)
+    else if (!r->core->is_member)
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined its cluster yet");
     else if (kind == WIRE_GET_ROTATION)
         handle_get_rotation(r, t, in);

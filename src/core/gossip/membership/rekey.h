@@ -39,8 +39,8 @@ const struct rotated *rekey_rotations(const struct rekey *r);
 
 /* Applies an encoded ring_news (all rotations, and the sealed secret) from a hello_ok or a founder's token.
  * `recipient` is the token's key pair, which unseals the secret, or NULL to use this host's. */
-void rekey_apply_news(struct rekey *r, struct turn *t, struct bytes news,
-                      const struct curve_pair *recipient);
+void rekey_apply_rotations(struct rekey *r, struct turn *t, struct bytes news,
+                           const struct curve_pair *recipient);
 /* Call it when this peer becomes a member. `first` is the ring's original key pair. The sockets are bound with the
  * latest keys once the batch `wait` is stored. */
 void rekey_activate(struct rekey *r, struct turn *t, const struct curve_pair *first, uint64_t wait);
@@ -48,9 +48,9 @@ void rekey_activate(struct rekey *r, struct turn *t, const struct curve_pair *fi
 /* Handles ring_news, get_rotation and put_rotation. Returns false for other message kinds. */
 bool rekey_receive(struct rekey *r, struct turn *t, const struct incoming *in);
 /* Call it for every changed row. */
-void rekey_row_changed(struct rekey *r, struct turn *t, const struct row *row);
+void rekey_on_row(struct rekey *r, struct turn *t, const struct row *row);
 
-void rekey_time(struct rekey *r, struct turn *t);
+void rekey_on_time(struct rekey *r, struct turn *t);
 kith_time rekey_deadline(const struct rekey *r);
 
 #endif

@@ -30,7 +30,7 @@ static bool adopt_rotations(struct rotated *r, const struct ring_news *news,
 {
     struct curve_pair ring;
 
-    if (!rotation_open(&ring, news, recipient))
+    if (!rotation_unseal_ring_key(&ring, news, recipient))
         return false;
     arena_deinit(&r->mem);
     struct signed_part *all = arena_array(&r->mem, news->rotations_n, sizeof(*all));
@@ -55,7 +55,7 @@ void rotated_start(struct rotated *r, const struct event_start *start)
     if (start->insecure)
         return;
     memcpy(identity.secret, start->sign_secret, sizeof(identity.secret));
-    keys_curve_pair(&r->own, &identity);
+    keys_make_curve_pair(&r->own, &identity);
     keys_wipe(&identity, sizeof(identity));
     if (read_stored(&news, start, &mem))
         (void)adopt_rotations(r, &news, &r->own);
@@ -78,7 +78,7 @@ int rotated_apply(struct rotated *r, struct turn *t, const struct ring_news *new
     if (problem != 0)
         return problem;
     if (!adopt_rotations(r, news, recipient))
-        return ROTATED_SEALED;
+        return ROTATED_UNDECRYPTABLE;
     if (rotated_encode_news(&value, r, t->state, &r->own.public_key))
         state_put_local(t->state, bytes_str(ROTATED_LOCAL_ROW), buf_bytes(&value));
     buf_deinit(&value);
@@ -101,7 +101,7 @@ bool rotated_walk_hosts(const struct state *state, struct row *row, struct key32
     return found;
 }
 
-bool rotated_excludes(const struct rotated *r, const struct key32 *host)
+bool rotated_is_revoked(const struct rotated *r, const struct key32 *host)
 {
     for (size_t at = 0; at + ROTATION_KEY_PREFIX_BYTES <= r->revoked.len;
          at += ROTATION_KEY_PREFIX_BYTES) {
@@ -118,7 +118,7 @@ static void list_revoked(struct buf *out, const struct rotated *r, const struct 
 
     buf_append(out, r->revoked.data, r->revoked.len);
     for (struct row row = {0}; rotated_walk_hosts(state, &row, &host, &admission);) {
-        if (admission.revoked && !rotated_excludes(r, &host) &&
+        if (admission.revoked && !rotated_is_revoked(r, &host) &&
             out->len + ROTATION_KEY_PREFIX_BYTES <= RING_NEWS_REVOKED_MAX)
             buf_append(out, host.b, ROTATION_KEY_PREFIX_BYTES);
     }

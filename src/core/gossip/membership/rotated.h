@@ -26,7 +26,7 @@ void rotated_deinit(struct rotated *r);
 /* Returns the number of rotations that a previous run stored. */
 uint32_t rotated_stored_count(const struct event_start *start);
 
-enum { ROTATED_SEALED = ROTATION_FORGED + 1 }; /* the sealed secret cannot be decrypted */
+enum { ROTATED_UNDECRYPTABLE = ROTATION_FORGED + 1 }; /* the sealed secret cannot be decrypted */
 
 /* Verifies and stores the new rotations in `news`, the message that announces them. `recipient` unseals the ring's
  * secret. Returns 0, an enum rotation_problem, or ROTATED_UNDECRYPTABLE. */
@@ -34,7 +34,7 @@ int rotated_apply(struct rotated *r, struct turn *t, const struct ring_news *new
                   const struct key32 *first_issuer, const struct curve_pair *recipient);
 
 /* Whether the host's key is in the `revoked` list. */
-bool rotated_excludes(const struct rotated *r, const struct key32 *host);
+bool rotated_is_revoked(const struct rotated *r, const struct key32 *host);
 /* Appends a ring_news with the secret sealed to `host`, or without the secret if `host` is NULL. Its list of revoked
  * hosts includes those revoked in this peer's admission rows. Returns false if `host` is not a valid key. */
 bool rotated_encode_news(struct buf *out, const struct rotated *r, const struct state *state,

@@ -13,8 +13,8 @@ void seeds_start(struct seeds *s, const struct event_start *start)
     for (uint32_t i = 0; i < start->addrs_n; i++) {
         if (start->addrs[i].role != ADDR_ROLE_PROBE)
             continue;
-        buf_append(&s->own, start->addrs[i].uri.data, start->addrs[i].uri.len);
-        buf_byte(&s->own, 0);
+        buf_append(&s->own_uris, start->addrs[i].uri.data, start->addrs[i].uri.len);
+        buf_byte(&s->own_uris, 0);
     }
 }
 
@@ -22,7 +22,7 @@ void seeds_deinit(struct seeds *s)
 {
     for (uint32_t i = 0; i < s->n; i++)
         mem_free(s->list[i].uri);
-    buf_deinit(&s->own);
+    buf_deinit(&s->own_uris);
 }
 
 /* Removes the first string from a list of NUL-terminated strings. */
@@ -38,7 +38,7 @@ static bool pop_string(struct bytes *list, struct bytes *ret)
 
 static bool is_own_uri(const struct seeds *s, struct bytes uri)
 {
-    struct bytes all = buf_bytes(&s->own), one;
+    struct bytes all = buf_bytes(&s->own_uris), one;
     while (pop_string(&all, &one)) {
         if (bytes_equal(one, uri))
             return true;
@@ -65,7 +65,7 @@ static bool is_other_transport(struct bytes a, struct bytes b)
 
 struct ulid seeds_alias_responder(const struct seeds *s, const struct seed *seed)
 {
-    struct bytes all = buf_bytes(&s->own), own;
+    struct bytes all = buf_bytes(&s->own_uris), own;
     while (pop_string(&all, &own)) {
         if (is_other_transport(bytes_str(seed->uri), own))
             return s->self;
@@ -98,7 +98,7 @@ int seeds_add(struct seeds *s, kith_time now_us, struct bytes uri)
         seed->uri = bytes_to_str(uri);
     }
     seed->backoff_us = SEEDS_BACKOFF_MIN;
-    seed->at_us = now_us;
+    seed->next_check_us = now_us;
     seed->had_member = false;
     return 0;
 }
@@ -149,7 +149,7 @@ void seeds_stagger(struct seeds *s, kith_time now_us, struct rng *rng)
         return;
     uint32_t first = (uint32_t)rng_below(rng, s->n);
     for (uint32_t i = 0; i < s->n; i++)
-        s->list[(first + i) % s->n].at_us = now_us + i * SEEDS_STAGGER;
+        s->list[(first + i) % s->n].next_check_us = now_us + i * SEEDS_STAGGER;
 }
 
 static bool has_probe_uri(const struct member *m, struct bytes uri)
@@ -183,12 +183,12 @@ static bool is_name_still_valid(const struct seeds *s, const struct seed *seed,
                                 const struct members *members, kith_time now_us)
 {
     return now_us < seed->name_expires_us && is_live_member(members_get(members, &seed->member)) &&
-           (!ulid_equal(&seed->member, &s->self) || members_alive(members) > 1);
+           (!ulid_equal(&seed->member, &s->self) || members_alive_count(members) > 1);
 }
 
 bool seeds_may_retry(const struct seed *seed, const struct members *members, struct rng *rng)
 {
-    size_t alive = members_alive(members);
+    size_t alive = members_alive_count(members);
 
     return !seed->had_member || alive <= SEEDS_RETRYING_PEERS ||
            rng_below(rng, alive) < SEEDS_RETRYING_PEERS;
@@ -225,7 +225,8 @@ void seeds_reschedule(struct seed *seed, kith_time now_us, bool wanted, bool mem
     if (!wanted)
         every_us = SEEDS_BACKOFF_MAX;
     /* Jitter of 25 % either way, so that hosts that started together do not retry together. */
-    seed->at_us = now_us + every_us * 3 / 4 + (kith_time)rng_below(rng, (uint64_t)every_us / 2);
+    seed->next_check_us =
+        now_us + every_us * 3 / 4 + (kith_time)rng_below(rng, (uint64_t)every_us / 2);
 }
 
 bool seeds_list_unreachable(const struct seeds *s, struct buf *ret_names)
@@ -250,7 +251,8 @@ kith_time seeds_deadline(const struct seeds *s)
     kith_time at_us = KITH_NEVER;
     for (uint32_t i = 0; i < s->n; i++) {
         const struct seed *seed = &s->list[i];
-        at_us = kith_time_min(at_us, seed->at_us + (ulid_is_zero(&seed->member) ? 0 : SEEDS_SLACK));
+        at_us = kith_time_min(at_us, seed->next_check_us +
+                                         (ulid_is_zero(&seed->member) ? 0 : SEEDS_SLACK));
     }
     return at_us;
 }

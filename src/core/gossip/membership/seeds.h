@@ -36,7 +36,7 @@
 
 struct seed {
     char *uri;
-    kith_time at_us, backoff_us;
+    kith_time next_check_us, backoff_us;
     struct ulid member;        /* the member at this address at the last check, or zero */
     struct ulid responder;     /* the last host that responded to a hello here, or zero */
     kith_time name_expires_us; /* until then `member` need not list this address */
@@ -47,7 +47,7 @@ struct seeds { /* valid and empty when zeroed */
     struct seed list[SEEDS_MAX];
     uint32_t n;
     struct ulid self;
-    struct buf own; /* this peer's probe addresses, each NUL-terminated */
+    struct buf own_uris; /* this peer's probe addresses, each NUL-terminated */
 };
 
 void seeds_start(struct seeds *s, const struct event_start *start);

@@ -98,7 +98,7 @@ void self_start(struct self *s, struct turn *t, const struct event_start *start)
 static void write_row(struct self *s, struct turn *t)
 {
     struct buf value = {0};
-    owners_describe(t->state, &s->row);
+    owners_fill_member_row(t->state, &s->row);
     member_row_encode(&value, &s->row);
     int r = state_put(t->state, TABLE_ID_MEMBER, ulid_bytes(&s->core->self), buf_bytes(&value),
                       /* major= */ 0, /* expires_ms= */ 0);
@@ -127,8 +127,8 @@ void self_join(struct self *s, struct turn *t)
     write_row(s, t);
     restart_announcing(s, t);
     /* The admitting member gets the row first, and forwards it. */
-    if (s->core->settles_us > t->now_us)
-        s->announce_at_us = s->core->settles_us + ANNOUNCE_BACKOFF_MIN;
+    if (s->core->connect_after_us > t->now_us)
+        s->announce_at_us = s->core->connect_after_us + ANNOUNCE_BACKOFF_MIN;
 }
 
 /* A member that receives the row directly forwards it. So the row spreads even if this peer's PUB has no
@@ -144,7 +144,7 @@ static void send_row_to_random(struct self *s, struct turn *t)
 
 void self_resign(struct self *s, struct turn *t)
 {
-    if (!s->core->member || s->core->leaving || s->row.resigns)
+    if (!s->core->is_member || s->core->leaving || s->row.resigns)
         return;
     s->row.resigns = true;
     write_row(s, t);
@@ -154,7 +154,7 @@ void self_leave(struct self *s, struct turn *t, kith_time back_us)
 {
     s->core->leaving = true;
     s->announce_at_us = KITH_NEVER;
-    if (!s->core->member)
+    if (!s->core->is_member)
         return;
     s->row.left = back_us == 0;
     s->row.ended_ms = back_us > 0 ? t->wall_us / KITH_MS : 0;
@@ -179,7 +179,7 @@ static void raise_incarnation(struct self *s, struct turn *t, uint64_t above, co
 static bool may_refute(const struct self *s, kith_time now_us)
 {
     kith_time healthy_us = s->core->healthy_since_us;
-    return s->refuted_us == 0 || members_alive(s->core->members) == 0 ||
+    return s->refuted_us == 0 || members_alive_count(s->core->members) == 0 ||
            now_us - s->refuted_us >= REFUTE_HOLDOFF ||
            (healthy_us != 0 && now_us - healthy_us >= REFUTE_HEALTHY_FOR);
 }
@@ -188,8 +188,9 @@ static bool may_refute(const struct self *s, kith_time now_us)
 static void refute_death(struct self *s, struct turn *t, const struct ulid *by, uint64_t at)
 {
     struct ulid_text text;
-    if (at > state_incarnation(t->state) + STATE_INCARNATION_LEAP) {
-        refusal_log_refuse(&s->core->refusal_log, t, REFUSAL_ROW, core_name(s->core, by, &text),
+    if (at > state_incarnation(t->state) + STATE_INCARNATION_JUMP_MAX) {
+        refusal_log_refuse(&s->core->refusal_log, t, REFUSAL_ROW,
+                           core_member_name(s->core, by, &text),
                            "considers this host dead at an incarnation that it cannot have seen");
         return;
     }
@@ -232,13 +233,13 @@ static size_t record_suspicion(struct self *s, const struct ulid *by, kith_time 
     struct suspicion *oldest = &s->suspicions[0];
     size_t n = 0;
     for (size_t i = 0; i < SUSPICIONS_MAX; i++) {
-        struct suspicion *d = &s->suspicions[i];
-        if (ulid_equal(&d->by, by)) {
-            oldest = d;
+        struct suspicion *entry = &s->suspicions[i];
+        if (ulid_equal(&entry->by, by)) {
+            oldest = entry;
             break;
         }
-        if (d->at_us < oldest->at_us)
-            oldest = d;
+        if (entry->at_us < oldest->at_us)
+            oldest = entry;
     }
     *oldest = (struct suspicion){.by = *by, .at_us = now_us};
     for (size_t i = 0; i < SUSPICIONS_MAX; i++)
@@ -250,7 +251,7 @@ static size_t record_suspicion(struct self *s, const struct ulid *by, kith_time 
 static size_t suspicion_threshold(const struct self *s)
 {
     size_t others = core_count_others(s->core),
-           half = rings_wanted(members_alive(s->core->members)) / 2;
+           half = rings_observer_count(members_alive_count(s->core->members)) / 2;
     if (half < SUSPICIONS_MIN)
         half = SUSPICIONS_MIN;
     return others < half ? others : half;
@@ -340,7 +341,7 @@ static void handle_probe(struct self *s, struct turn *t, const struct incoming *
         else if (p.suspected && p.incarnation >= own)
             handle_suspicion(s, t, &in->who.id);
         if (p.dead)
-            self_send_row(s, t, core_uri(s->core, &in->who.id, ADDR_ROLE_BULK));
+            self_send_row(s, t, core_member_uri(s->core, &in->who.id, ADDR_ROLE_BULK));
         else if (p.incarnation == own)
             s->was_probed = true;
     }
@@ -391,7 +392,7 @@ static void check_own_row(struct self *s, struct turn *t, const struct row *row)
     struct member_row other;
     struct arena mem = {0};
     struct wire_error err;
-    if (clone_check_banned(s->core->clone_check, &s->core->self, &s->core->boot))
+    if (clone_check_is_banned(s->core->clone_check, &s->core->self, &s->core->boot))
         exit_as_clone(s, t);
     else if (member_row_decode(&other, row->value, &mem, &err) == 0 &&
              !ulid_equal(&other.boot, &s->core->boot))
@@ -399,17 +400,17 @@ static void check_own_row(struct self *s, struct turn *t, const struct row *row)
     arena_deinit(&mem);
 }
 
-void self_disown(struct self *s, struct turn *t, uint64_t incarnation)
+void self_supersede_forged(struct self *s, struct turn *t, uint64_t incarnation)
 {
-    if (s->core->member && !s->core->leaving && incarnation >= state_incarnation(t->state) &&
-        incarnation <= state_incarnation(t->state) + STATE_INCARNATION_LEAP)
+    if (s->core->is_member && !s->core->leaving && incarnation >= state_incarnation(t->state) &&
+        incarnation <= state_incarnation(t->state) + STATE_INCARNATION_JUMP_MAX)
         raise_incarnation(s, t, incarnation,
                           "there is a row in this host's name that it has not signed");
 }
 
-void self_changed(struct self *s, struct turn *t, const struct row *row)
+void self_on_row(struct self *s, struct turn *t, const struct row *row)
 {
-    if (!s->core->member || s->core->leaving || s->core->must_rejoin)
+    if (!s->core->is_member || s->core->leaving || s->core->must_rejoin)
         return;
     if (rejoin_check_verdict(s->core, t, row)) {
         s->core->must_rejoin = true;
@@ -449,24 +450,24 @@ static void report_clock_offset(struct self *s, struct turn *t)
 {
     kith_time off_us = state_clock_skew(t->state), reported_us = s->row.clock_off_ms * KITH_MS;
     kith_time step_us = off_us > reported_us ? off_us - reported_us : reported_us - off_us;
-    if (off_us == reported_us || (step_us < CLOCK_REPORT_STEP && off_us != 0) || !s->core->member ||
-        s->core->leaving ||
+    if (off_us == reported_us || (step_us < CLOCK_REPORT_STEP && off_us != 0) ||
+        !s->core->is_member || s->core->leaving ||
         (s->clock_reported_us != 0 && t->now_us - s->clock_reported_us < CLOCK_REPORT_INTERVAL))
         return;
     s->clock_reported_us = t->now_us;
     s->row.clock_off_ms = off_us / KITH_MS;
-    log_clock(t, off_us, members_alive(s->core->members) == 2);
+    log_clock(t, off_us, members_alive_count(s->core->members) == 2);
     write_row(s, t);
 }
 
-void self_time(struct self *s, struct turn *t)
+void self_on_time(struct self *s, struct turn *t)
 {
     report_clock_offset(s, t);
     if (s->deferred_death != 0 && may_refute(s, t->now_us) && !s->core->leaving)
         refute_death(s, t, &s->core->self, s->deferred_death);
     if (t->now_us < s->announce_at_us)
         return;
-    if (s->was_probed || !s->core->member || s->core->leaving) {
+    if (s->was_probed || !s->core->is_member || s->core->leaving) {
         s->announce_at_us = KITH_NEVER;
         return;
     }

@@ -38,15 +38,15 @@ void self_leave(struct self *s, struct turn *t, kith_time back_us);
 /* Handles `probe`, and `miss` (a failure report) about this peer. Returns false for other messages. */
 bool self_receive(struct self *s, struct turn *t, const struct incoming *in);
 /* Call it when this peer's member row or verdict row (which declares it dead) has changed. */
-void self_changed(struct self *s, struct turn *t, const struct row *row);
+void self_on_row(struct self *s, struct turn *t, const struct row *row);
 /* Raises the incarnation above that of a row that carries this peer's name but not its signature. */
-void self_disown(struct self *s, struct turn *t, uint64_t incarnation);
+void self_supersede_forged(struct self *s, struct turn *t, uint64_t incarnation);
 /* Sends this peer's member row directly to a bulk URI. */
 void self_send_row(struct self *s, struct turn *t, struct bytes bulk_uri);
 /* Sends the member row to the admitting member, on the connection of the hello. */
 void self_send_row_to_seed(struct self *s, struct turn *t, struct bytes hello_uri);
 
-void self_time(struct self *s, struct turn *t);
+void self_on_time(struct self *s, struct turn *t);
 kith_time self_deadline(const struct self *s);
 
 #endif

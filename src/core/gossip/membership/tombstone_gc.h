@@ -32,13 +32,13 @@ struct tombstone_gc {
     kith_time period_us;
     kith_time next_check_us;
     kith_time quiet_until_us; /* nothing is confirmed before this time */
-    uint64_t late;            /* the last value of state_late_tombstones() */
+    uint64_t late_count;      /* the last value of state_late_tombstones() */
 };
 
 /* period_us: 0 for the default. */
-void tombstone_gc_start(struct tombstone_gc *c, struct core *core, struct turn *t,
+void tombstone_gc_start(struct tombstone_gc *gc, struct core *core, struct turn *t,
                         kith_time period_us);
-void tombstone_gc_time(struct tombstone_gc *c, struct turn *t);
-kith_time tombstone_gc_deadline(const struct tombstone_gc *c);
+void tombstone_gc_on_time(struct tombstone_gc *gc, struct turn *t);
+kith_time tombstone_gc_deadline(const struct tombstone_gc *gc);
 
 #endif

@@ -70,8 +70,8 @@ static bool is_eligible(const struct nearby_entry *e, const struct ulid *except,
     return true;
 }
 
-const struct nearby_entry *nearby_best(const struct nearby *n, const struct ulid *except,
-                                       size_t except_n, kith_time now_us)
+const struct nearby_entry *nearby_find_nearest(const struct nearby *n, const struct ulid *except,
+                                               size_t except_n, kith_time now_us)
 {
     const struct nearby_entry *best = NULL;
     for (size_t i = 0; i < NEARBY_MAX; i++) {
@@ -83,8 +83,8 @@ const struct nearby_entry *nearby_best(const struct nearby *n, const struct ulid
     return best;
 }
 
-const struct nearby_entry *nearby_to_measure(struct nearby *n, const struct ulid *except,
-                                             size_t except_n)
+const struct nearby_entry *nearby_pick_unmeasured(struct nearby *n, const struct ulid *except,
+                                                  size_t except_n)
 {
     for (size_t i = 0; i < NEARBY_MAX; i++) {
         struct nearby_entry *e = &n->entries[i];

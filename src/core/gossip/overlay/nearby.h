@@ -29,14 +29,14 @@ void nearby_update(struct nearby *n, const struct ulid *id, kith_time rtt_us);
 /* Whether `id` is a candidate with a measured round trip. */
 bool nearby_is_measured(const struct nearby *n, const struct ulid *id);
 void nearby_forget(struct nearby *n, const struct ulid *id);
-/* Excludes the candidate from nearby_best() until the given time. */
+/* Excludes the candidate from nearby_find_nearest() until the given time. */
 void nearby_defer(struct nearby *n, const struct ulid *id, kith_time until_us);
 
 /* Returns the nearest measured candidate that is not in `except`, or NULL. */
-const struct nearby_entry *nearby_best(const struct nearby *n, const struct ulid *except,
-                                       size_t except_n, kith_time now_us);
+const struct nearby_entry *nearby_find_nearest(const struct nearby *n, const struct ulid *except,
+                                               size_t except_n, kith_time now_us);
 /* Returns an unmeasured candidate that is not in `except`, or NULL. Counts a ping, which the caller must send. */
-const struct nearby_entry *nearby_to_measure(struct nearby *n, const struct ulid *except,
-                                             size_t except_n);
+const struct nearby_entry *nearby_pick_unmeasured(struct nearby *n, const struct ulid *except,
+                                                  size_t except_n);
 
 #endif

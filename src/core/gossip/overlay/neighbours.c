@@ -28,21 +28,21 @@ static void schedule_tick(struct neighbours *n, kith_time at_us)
 
 static kith_time link_request_timeout(const struct neighbours *n)
 {
-    return NEIGHBOURS_REQUEST_TIMEOUT + n->core->allowance_us;
+    return NEIGHBOURS_REQUEST_TIMEOUT + n->core->extra_timeout_us;
 }
 
 /* ---- slots ---- */
 
-bool neighbours_has(const struct neighbours *n, int slot)
+bool neighbours_is_used(const struct neighbours *n, int slot)
 {
     return !ulid_is_zero(&n->slots[slot].id);
 }
 
-int neighbours_slot(const struct neighbours *n, const struct ulid *id)
+int neighbours_find_slot(const struct neighbours *n, const struct ulid *id)
 {
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         if (n->tags[i] == id->b[sizeof(id->b) - 1] && ulid_equal(&n->slots[i].id, id) &&
-            neighbours_has(n, i))
+            neighbours_is_used(n, i))
             return i;
     }
     return -1;
@@ -52,7 +52,7 @@ size_t neighbours_count(const struct neighbours *n)
 {
     size_t count = 0;
     for (int i = 0; i < NEIGHBOURS_MAX; i++)
-        count += neighbours_has(n, i);
+        count += neighbours_is_used(n, i);
     return count;
 }
 
@@ -60,17 +60,17 @@ size_t neighbours_count_near(const struct neighbours *n)
 {
     size_t count = 0;
     for (int i = 0; i < NEIGHBOURS_MAX; i++)
-        count += neighbours_has(n, i) && n->slots[i].near;
+        count += neighbours_is_used(n, i) && n->slots[i].near;
     return count;
 }
 
-static kith_time min_rtt_sample(const struct neighbour *s)
+static kith_time min_rtt_sample(const struct neighbour *nb)
 {
     kith_time best = 0;
-    uint32_t have = s->samples < NEIGHBOURS_RTT_SAMPLES ? s->samples : NEIGHBOURS_RTT_SAMPLES;
+    uint32_t have = nb->samples < NEIGHBOURS_RTT_SAMPLES ? nb->samples : NEIGHBOURS_RTT_SAMPLES;
     for (uint32_t i = 0; i < have; i++) {
-        if (best == 0 || s->rtts_us[i] < best)
-            best = s->rtts_us[i];
+        if (best == 0 || nb->rtts_us[i] < best)
+            best = nb->rtts_us[i];
     }
     return best;
 }
@@ -81,29 +81,29 @@ kith_time neighbours_rtt_us(const struct neighbours *n, int slot)
     return rtt_us > 0 ? rtt_us : NEIGHBOURS_RTT_UNKNOWN;
 }
 
-void neighbours_add_rtt_sample(struct neighbour *s, kith_time rtt_us)
+void neighbours_add_rtt_sample(struct neighbour *nb, kith_time rtt_us)
 {
-    s->rtts_us[s->samples++ % NEIGHBOURS_RTT_SAMPLES] = rtt_us > 0 ? rtt_us : 1;
+    nb->rtts_us[nb->samples++ % NEIGHBOURS_RTT_SAMPLES] = rtt_us > 0 ? rtt_us : 1;
 }
 
 void neighbours_add(struct neighbours *n, struct turn *t, const struct ulid *id, bool near,
                     kith_time rtt_us)
 {
     int slot = 0;
-    while (slot < NEIGHBOURS_MAX && neighbours_has(n, slot))
+    while (slot < NEIGHBOURS_MAX && neighbours_is_used(n, slot))
         slot++;
     assert(slot < NEIGHBOURS_MAX);
-    struct neighbour *s = &n->slots[slot];
-    *s = (struct neighbour){.id = *id,
-                            .near = near,
-                            .since_us = t->now_us,
-                            .last_seen_us = t->now_us,
-                            .extra_ping_us = t->now_us + KITH_SEC};
+    struct neighbour *nb = &n->slots[slot];
+    *nb = (struct neighbour){.id = *id,
+                             .near = near,
+                             .since_us = t->now_us,
+                             .last_seen_us = t->now_us,
+                             .extra_ping_us = t->now_us + KITH_SEC};
     n->tags[slot] = id->b[sizeof(id->b) - 1];
     if (rtt_us > 0)
-        neighbours_add_rtt_sample(s, rtt_us);
+        neighbours_add_rtt_sample(nb, rtt_us);
     n->added |= 1u << slot;
-    schedule_tick(n, s->extra_ping_us);
+    schedule_tick(n, nb->extra_ping_us);
     n->core->counts.neighbours++;
     n->core->counts.links_made++;
 }
@@ -136,7 +136,7 @@ void neighbours_take_changes(struct neighbours *n, uint32_t *ret_removed, uint32
 static void send_to(const struct neighbours *n, struct turn *t, const struct ulid *id,
                     enum wire_kind kind, struct bytes payload)
 {
-    struct bytes uri = core_uri(n->core, id, ADDR_ROLE_BULK);
+    struct bytes uri = core_member_uri(n->core, id, ADDR_ROLE_BULK);
     if (uri.len > 0)
         post_send(t->post, t->out, uri, kind, payload, /* correlation= */ 0);
 }
@@ -216,7 +216,7 @@ static size_t list_excluded(const struct neighbours *n,
     size_t count = 0;
     ret[count++] = n->core->self;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (neighbours_has(n, i))
+        if (neighbours_is_used(n, i))
             ret[count++] = n->slots[i].id;
     }
     for (size_t i = 0; i < NEIGHBOURS_REQUESTS; i++) {
@@ -252,7 +252,7 @@ static const struct nearby_entry *best_candidate(const struct neighbours *n, kit
 {
     struct ulid excluded[NEIGHBOURS_MAX + NEIGHBOURS_REQUESTS + 1];
     size_t count = list_excluded(n, excluded);
-    return nearby_best(&n->nearby, excluded, count, now_us);
+    return nearby_find_nearest(&n->nearby, excluded, count, now_us);
 }
 
 static size_t count_requests(const struct neighbours *n, bool near)
@@ -273,7 +273,7 @@ static int nearest_random_slot(const struct neighbours *n)
 {
     int best = -1;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (neighbours_has(n, i) && !n->slots[i].near &&
+        if (neighbours_is_used(n, i) && !n->slots[i].near &&
             (best < 0 || neighbours_rtt_us(n, i) < neighbours_rtt_us(n, best)))
             best = i;
     }
@@ -318,16 +318,16 @@ static int farthest_near_slot(const struct neighbours *n)
 {
     int worst = -1;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (neighbours_has(n, i) && n->slots[i].near &&
+        if (neighbours_is_used(n, i) && n->slots[i].near &&
             (worst < 0 || neighbours_rtt_us(n, i) > neighbours_rtt_us(n, worst)))
             worst = i;
     }
     return worst;
 }
 
-static bool is_in_use(const struct neighbours *n, int slot)
+static bool is_eager(const struct neighbours *n, int slot)
 {
-    return (n->in_use & 1u << slot) != 0;
+    return (n->eager_mask & 1u << slot) != 0;
 }
 
 /* Picks the slot of a random (not near) neighbour, preferably an idle one. -1 if there is none. */
@@ -335,10 +335,10 @@ static int pick_random_slot(const struct neighbours *n, struct turn *t)
 {
     int random[NEIGHBOURS_MAX], count = 0, idle = 0; /* idle ones first */
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (!neighbours_has(n, i) || n->slots[i].near)
+        if (!neighbours_is_used(n, i) || n->slots[i].near)
             continue;
         random[count++] = i;
-        if (!is_in_use(n, i)) {
+        if (!is_eager(n, i)) {
             random[count - 1] = random[idle];
             random[idle++] = i;
         }
@@ -352,7 +352,7 @@ void neighbours_trim(struct neighbours *n, struct turn *t)
 {
     while (neighbours_count_near(n) > NEIGHBOURS_NEAR) {
         int worst = farthest_near_slot(n);
-        if (neighbours_count(n) > NEIGHBOURS_WANTED && !is_in_use(n, worst))
+        if (neighbours_count(n) > NEIGHBOURS_WANTED && !is_eager(n, worst))
             close_link(n, t, worst);
         else
             n->slots[worst].near = false;
@@ -394,15 +394,15 @@ static void explore_candidates(struct neighbours *n, struct turn *t)
 void neighbours_start(struct neighbours *n, struct turn *t)
 {
     n->enabled = true;
-    n->started_us = n->ping_us = t->now_us;
-    n->near_request_us = n->explore_us = t->now_us + NEIGHBOURS_NEAR_FIRST;
+    n->started_us = n->next_ping_us = t->now_us;
+    n->near_request_us = n->next_explore_us = t->now_us + NEIGHBOURS_NEAR_FIRST;
     schedule_tick(n, t->now_us);
 }
 
 void neighbours_stop(struct neighbours *n, struct turn *t)
 {
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (neighbours_has(n, i))
+        if (neighbours_is_used(n, i))
             close_link(n, t, i);
     }
     for (size_t i = 0; i < NEIGHBOURS_REQUESTS; i++)
@@ -413,37 +413,37 @@ void neighbours_stop(struct neighbours *n, struct turn *t)
 
 void neighbours_mark_seen(struct neighbours *n, const struct ulid *id, kith_time now_us)
 {
-    int slot = n->enabled ? neighbours_slot(n, id) : -1;
+    int slot = n->enabled ? neighbours_find_slot(n, id) : -1;
     if (slot < 0)
         return;
     n->slots[slot].last_seen_us = now_us;
     n->slots[slot].pings = 0;
 }
 
-void neighbours_member_changed(struct neighbours *n, struct turn *t, const struct ulid *id)
+void neighbours_on_member(struct neighbours *n, struct turn *t, const struct ulid *id)
 {
     (void)t;
-    if (core_alive(n->core, id))
+    if (core_is_alive(n->core, id))
         return;
     nearby_forget(&n->nearby, id);
     struct link_request *r = find_request(n, id);
-    int slot = neighbours_slot(n, id);
+    int slot = neighbours_find_slot(n, id);
     if (r)
         *r = (struct link_request){0};
     if (slot >= 0)
         free_slot(n, slot);
 }
 
-void neighbours_link_changed(struct neighbours *n, struct turn *t, const struct event_link *link)
+void neighbours_on_link(struct neighbours *n, struct turn *t, const struct event_link *link)
 {
     if (link->up || !n->enabled)
         return;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        struct neighbour *s = &n->slots[i];
-        if (neighbours_has(n, i) &&
-            (bytes_equal(core_uri(n->core, &s->id, ADDR_ROLE_BULK), link->uri) ||
-             bytes_equal(core_uri(n->core, &s->id, ADDR_ROLE_PUB), link->uri))) {
-            s->extra_ping_us = t->now_us;
+        struct neighbour *nb = &n->slots[i];
+        if (neighbours_is_used(n, i) &&
+            (bytes_equal(core_member_uri(n->core, &nb->id, ADDR_ROLE_BULK), link->uri) ||
+             bytes_equal(core_member_uri(n->core, &nb->id, ADDR_ROLE_PUB), link->uri))) {
+            nb->extra_ping_us = t->now_us;
             schedule_tick(n, 0);
         }
     }
@@ -451,54 +451,54 @@ void neighbours_link_changed(struct neighbours *n, struct turn *t, const struct 
 
 void neighbours_ping_early(struct neighbours *n, kith_time now_us)
 {
-    if (!n->enabled || now_us < n->ping_us - (NEIGHBOURS_PING - NEIGHBOURS_PING_MIN))
+    if (!n->enabled || now_us < n->next_ping_us - (NEIGHBOURS_PING - NEIGHBOURS_PING_MIN))
         return;
-    n->ping_us = now_us;
+    n->next_ping_us = now_us;
     schedule_tick(n, now_us);
 }
 
 /* A skipped round still counts as a ping, so a silent link ends no later. */
-static bool can_skip_ping(const struct neighbour *s)
+static bool can_skip_ping(const struct neighbour *nb)
 {
-    return s->in_sync && s->extra_ping_us == KITH_NEVER && s->samples >= SAMPLES_BEFORE_SKIP;
+    return nb->in_sync && nb->extra_ping_us == KITH_NEVER && nb->samples >= SAMPLES_BEFORE_SKIP;
 }
 
 static void ping_all(struct neighbours *n, struct turn *t)
 {
-    bool due = t->now_us >= n->ping_us;
+    bool due = t->now_us >= n->next_ping_us;
     if (due)
-        n->ping_us = t->now_us + NEIGHBOURS_PING;
+        n->next_ping_us = t->now_us + NEIGHBOURS_PING;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        struct neighbour *s = &n->slots[i];
-        if (!neighbours_has(n, i) || (!due && s->extra_ping_us > t->now_us))
+        struct neighbour *nb = &n->slots[i];
+        if (!neighbours_is_used(n, i) || (!due && nb->extra_ping_us > t->now_us))
             continue;
-        bool skip = due && can_skip_ping(s);
-        s->extra_ping_us = KITH_NEVER;
-        s->in_sync = false;
-        if (due && s->pings++ >= PINGS_MAX + n->core->allowance_us / NEIGHBOURS_PING)
+        bool skip = due && can_skip_ping(nb);
+        nb->extra_ping_us = KITH_NEVER;
+        nb->in_sync = false;
+        if (due && nb->pings++ >= PINGS_MAX + n->core->extra_timeout_us / NEIGHBOURS_PING)
             close_link(n, t, i);
         else if (!skip)
-            send_ping(n, t, &s->id, true);
+            send_ping(n, t, &nb->id, true);
     }
 }
 
 /* Ticks about once a second during the warmup or while links are missing, and otherwise only to ping and explore. */
-static void set_tick(struct neighbours *n, struct turn *t)
+static void schedule_next_tick(struct neighbours *n, struct turn *t)
 {
     bool busy = neighbours_count(n) < NEIGHBOURS_WANTED || is_warming_up(n, t);
-    kith_time regular_us = kith_time_min(n->ping_us, n->explore_us);
+    kith_time regular_us = kith_time_min(n->next_ping_us, n->next_explore_us);
     if (busy)
         regular_us = kith_time_min(
             regular_us, t->now_us + TICK / 2 + (kith_time)rng_below(t->rng, (uint64_t)TICK / 2));
     n->tick_us = regular_us;
     n->deadline_us = regular_us + NEIGHBOURS_SLACK;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (neighbours_has(n, i))
+        if (neighbours_is_used(n, i))
             schedule_tick(n, n->slots[i].extra_ping_us);
     }
 }
 
-void neighbours_time(struct neighbours *n, struct turn *t)
+void neighbours_on_time(struct neighbours *n, struct turn *t)
 {
     if (!n->enabled || n->core->leaving || t->now_us < n->tick_us)
         return;
@@ -508,14 +508,14 @@ void neighbours_time(struct neighbours *n, struct turn *t)
     }
     ping_all(n, t);
     fill_slots(n, t);
-    if (t->now_us >= n->explore_us) {
+    if (t->now_us >= n->next_explore_us) {
         kith_time every_us = is_warming_up(n, t) ? NEIGHBOURS_EXPLORE_WARMUP : NEIGHBOURS_EXPLORE;
         explore_candidates(n, t);
         neighbours_trim(n, t); /* peers that needed the surplus links have found others by now */
-        n->explore_us =
+        n->next_explore_us =
             t->now_us + every_us * 3 / 4 + (kith_time)rng_below(t->rng, (uint64_t)every_us / 2);
     }
-    set_tick(n, t);
+    schedule_next_tick(n, t);
 }
 
 kith_time neighbours_deadline(const struct neighbours *n)
@@ -568,9 +568,9 @@ static bool accept_random(struct neighbours *n, struct turn *t, const struct uli
 static bool accept_link(struct neighbours *n, struct turn *t, const struct ulid *id,
                         const struct link_ask *a)
 {
-    if (!n->enabled || !core_alive(n->core, id))
+    if (!n->enabled || !core_is_alive(n->core, id))
         return false;
-    if (neighbours_slot(n, id) >= 0)
+    if (neighbours_find_slot(n, id) >= 0)
         return true;
     kith_time rtt_us = a->rtt_us < (uint64_t)KITH_MIN ? (kith_time)a->rtt_us : 0;
     if (a->near && rtt_us > 0)
@@ -608,7 +608,7 @@ static void handle_link_response(struct neighbours *n, struct turn *t, const str
     bool near = r && r->near;
     if (r)
         *r = (struct link_request){0};
-    if (!a.yes || neighbours_slot(n, &in->who.id) >= 0)
+    if (!a.yes || neighbours_find_slot(n, &in->who.id) >= 0)
         return;
     if (!r || !n->enabled || neighbours_count(n) == NEIGHBOURS_MAX) {
         send_link_end(n, t, &in->who.id); /* too late */
@@ -618,7 +618,7 @@ static void handle_link_response(struct neighbours *n, struct turn *t, const str
     if (near) {
         for (size_t i = 0; i < NEARBY_MAX; i++) {
             if (ulid_equal(&n->nearby.entries[i].id, &in->who.id))
-                neighbours_add_rtt_sample(&n->slots[neighbours_slot(n, &in->who.id)],
+                neighbours_add_rtt_sample(&n->slots[neighbours_find_slot(n, &in->who.id)],
                                           n->nearby.entries[i].rtt_us);
         }
         neighbours_trim(n, t);
@@ -638,17 +638,17 @@ static void handle_ping(struct neighbours *n, struct turn *t, const struct incom
                            err.why);
         return;
     }
-    int slot = neighbours_slot(n, &in->who.id);
+    int slot = neighbours_find_slot(n, &in->who.id);
     if (slot >= 0 && !p.linked && t->now_us - n->slots[slot].since_us > link_request_timeout(n))
         free_slot(n, slot); /* the other side does not have the link */
     else if (slot >= 0)
         n->slots[slot].route = in->route;
     for (int i = 0; i < NEIGHBOURS_MAX && pong.near_n < LINK_PONG_NEAR_MAX_ITEMS; i++) {
-        if (neighbours_has(n, i) && n->slots[i].near && i != slot)
+        if (neighbours_is_used(n, i) && n->slots[i].near && i != slot)
             near[pong.near_n++] = n->slots[i].id;
     }
     pong.sent_us = p.sent_us;
-    pong.linked = neighbours_slot(n, &in->who.id) >= 0;
+    pong.linked = neighbours_find_slot(n, &in->who.id) >= 0;
     struct buf payload = {0};
     link_pong_encode(&payload, &pong);
     post_reply(t->post, t->out, in->route, WIRE_LINK_PONG, buf_bytes(&payload),
@@ -657,33 +657,33 @@ static void handle_ping(struct neighbours *n, struct turn *t, const struct incom
 }
 
 /* If the digests differ and neither has changed since the last pong, rows are missing: run anti-entropy. */
-static void compare_digests(struct neighbours *n, struct turn *t, struct neighbour *s,
+static void compare_digests(struct neighbours *n, struct turn *t, struct neighbour *nb,
                             uint64_t remote)
 {
     uint64_t local = state_digest(t->state);
     /* During a surge of writes, rows in flight explain the difference. Only the regular pings count then. */
     bool surging = core_is_surging(n->core, t->now_us);
-    bool quiet = !surging && local == s->local_digest && remote == s->remote_digest;
-    s->local_digest = local;
-    s->remote_digest = remote;
-    s->in_sync = local == remote;
-    if (s->in_sync) {
-        s->mismatches = 0;
-        sync_saw_equal_digest(n->core->sync);
+    bool quiet = !surging && local == nb->local_digest && remote == nb->remote_digest;
+    nb->local_digest = local;
+    nb->remote_digest = remote;
+    nb->in_sync = local == remote;
+    if (nb->in_sync) {
+        nb->mismatches = 0;
+        sync_on_equal_digest(n->core->sync);
         return;
     }
-    s->mismatches++;
-    if (quiet || s->mismatches >= (n->repaired ? MISMATCHES_MAX : 2)) {
-        s->mismatches = 0;
+    nb->mismatches++;
+    if (quiet || nb->mismatches >= (n->repaired ? MISMATCHES_MAX : 2)) {
+        nb->mismatches = 0;
         n->repaired = true;
         n->core->counts.repairs_asked++;
-        sync_with(n->core->sync, t, core_uri(n->core, &s->id, ADDR_ROLE_BULK));
+        sync_with(n->core->sync, t, core_member_uri(n->core, &nb->id, ADDR_ROLE_BULK));
         return;
     }
     if (surging)
         return;
-    s->extra_ping_us = t->now_us + DIGEST_RECHECK_DELAY;
-    schedule_tick(n, s->extra_ping_us);
+    nb->extra_ping_us = t->now_us + DIGEST_RECHECK_DELAY;
+    schedule_tick(n, nb->extra_ping_us);
 }
 
 static void handle_pong(struct neighbours *n, struct turn *t, const struct incoming *in)
@@ -698,13 +698,13 @@ static void handle_pong(struct neighbours *n, struct turn *t, const struct incom
         return;
     }
     kith_time rtt_us = t->now_us - p.sent_us;
-    int slot = neighbours_slot(n, &in->who.id);
+    int slot = neighbours_find_slot(n, &in->who.id);
     if (rtt_us >= 0 && rtt_us < KITH_MIN && slot >= 0)
         neighbours_add_rtt_sample(&n->slots[slot], rtt_us);
     else if (rtt_us >= 0 && rtt_us < KITH_MIN)
         nearby_update(&n->nearby, &in->who.id, rtt_us > 0 ? rtt_us : 1);
     for (uint32_t i = 0; i < p.near_n && slot >= 0 && n->slots[slot].near; i++) {
-        if (!ulid_equal(&p.near[i], &n->core->self) && core_alive(n->core, &p.near[i]))
+        if (!ulid_equal(&p.near[i], &n->core->self) && core_is_alive(n->core, &p.near[i]))
             nearby_update(&n->nearby, &p.near[i], /* rtt_us= */ 0);
     }
     if (slot >= 0 && !p.linked && t->now_us - n->slots[slot].since_us > link_request_timeout(n))
@@ -716,7 +716,7 @@ static void handle_pong(struct neighbours *n, struct turn *t, const struct incom
 
 static void handle_link_end(struct neighbours *n, const struct incoming *in)
 {
-    int slot = neighbours_slot(n, &in->who.id);
+    int slot = neighbours_find_slot(n, &in->who.id);
     if (slot >= 0)
         free_slot(n, slot);
 }

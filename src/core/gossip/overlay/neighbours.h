@@ -77,10 +77,10 @@ struct neighbours {
     struct ulid previous[NEIGHBOURS_MAX]; /* each slot's previous occupant */
     uint32_t added, removed;              /* bitmasks of slots, since neighbours_take_changes() */
     /* Bitmask of the slots that carry broadcast payloads, set by overlay.c. These links are closed last. */
-    uint32_t in_use;
+    uint32_t eager_mask;
     struct link_request requests[NEIGHBOURS_REQUESTS];
     struct nearby nearby;
-    kith_time started_us, ping_us, explore_us;
+    kith_time started_us, next_ping_us, next_explore_us;
     kith_time tick_us;         /* when work is next due */
     kith_time deadline_us;     /* the wakeup deadline: `tick_us` plus any slack */
     kith_time near_request_us; /* earliest time to request a missing near link */
@@ -99,20 +99,20 @@ bool neighbours_receive(struct neighbours *n, struct turn *t, const struct incom
 /* Call it for each authenticated frame from a member. */
 void neighbours_mark_seen(struct neighbours *n, const struct ulid *id, kith_time now_us);
 /* Call it when a member's row or state has changed. */
-void neighbours_member_changed(struct neighbours *n, struct turn *t, const struct ulid *id);
+void neighbours_on_member(struct neighbours *n, struct turn *t, const struct ulid *id);
 /* Call it when a beacon of the broadcast tree passes. Pings that are due soon are sent now, because the beacon wakes
  * the neighbours anyway. */
 void neighbours_ping_early(struct neighbours *n, kith_time now_us);
 /* If an outgoing connection to a neighbour has closed, pings that neighbour immediately. */
-void neighbours_link_changed(struct neighbours *n, struct turn *t, const struct event_link *link);
+void neighbours_on_link(struct neighbours *n, struct turn *t, const struct event_link *link);
 
 /* Returns bitmasks of the slots that were emptied and filled since the last call. `previous` has the ids of the
  * emptied ones. */
 void neighbours_take_changes(struct neighbours *n, uint32_t *ret_removed, uint32_t *ret_added);
 
 size_t neighbours_count(const struct neighbours *n);
-int neighbours_slot(const struct neighbours *n, const struct ulid *id); /* -1: none */
-bool neighbours_has(const struct neighbours *n, int slot);
+int neighbours_find_slot(const struct neighbours *n, const struct ulid *id); /* -1: none */
+bool neighbours_is_used(const struct neighbours *n, int slot);
 /* neighbours_rtt_us() returns the minimum of the recent samples, or this value if there is none. */
 #define NEIGHBOURS_RTT_UNKNOWN (200 * KITH_MS)
 kith_time neighbours_rtt_us(const struct neighbours *n, int slot);
@@ -125,7 +125,7 @@ void neighbours_send(const struct neighbours *n, struct turn *t, int slot, enum 
 void neighbours_send_reverse(const struct neighbours *n, struct turn *t, int slot,
                              enum wire_kind kind, struct bytes payload);
 
-void neighbours_time(struct neighbours *n, struct turn *t);
+void neighbours_on_time(struct neighbours *n, struct turn *t);
 kith_time neighbours_deadline(const struct neighbours *n);
 
 #endif

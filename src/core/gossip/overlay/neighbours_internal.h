@@ -14,6 +14,6 @@ void neighbours_add(struct neighbours *n, struct turn *t, const struct ulid *id,
  * random links that were placeholders for near ones are closed. */
 void neighbours_trim(struct neighbours *n, struct turn *t);
 
-void neighbours_add_rtt_sample(struct neighbour *s, kith_time rtt_us);
+void neighbours_add_rtt_sample(struct neighbour *nb, kith_time rtt_us);
 
 #endif

@@ -48,10 +48,10 @@ const struct ulid *scout_next_candidate(struct nearby *n, const struct core *cor
     if (far_us <= MIN_GAIN_US)
         return NULL;
     sample_members(n, core, t, except, except_n, far_us);
-    while ((c = nearby_to_measure(n, except, except_n)) != NULL) {
+    while ((c = nearby_pick_unmeasured(n, except, except_n)) != NULL) {
         kith_time rtt_us =
             (kith_time)coordinates_rtt_us(core->coordinates, t->state, &core->self, &c->id);
-        if (core_alive(core, &c->id) && (rtt_us == 0 || scout_is_nearer(rtt_us, far_us)))
+        if (core_is_alive(core, &c->id) && (rtt_us == 0 || scout_is_nearer(rtt_us, far_us)))
             return &c->id;
         nearby_forget(n, &c->id);
     }

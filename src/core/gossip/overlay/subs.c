@@ -69,7 +69,7 @@ static struct sub *find_uri(const struct subs *s, struct bytes uri)
     return TREE_FIND(uri_tree, &tree, &search);
 }
 
-const struct ulid *subs_publisher(const struct subs *s, struct bytes pub_uri)
+const struct ulid *subs_find_publisher(const struct subs *s, struct bytes pub_uri)
 {
     const struct sub *sub = find_uri(s, pub_uri);
     return sub ? &sub->id : NULL;
@@ -100,7 +100,7 @@ static void end_subscription(struct subs *s, struct turn *t, struct sub *sub)
 void subs_subscribe(struct subs *s, struct turn *t, const struct ulid *id)
 {
     struct sub *sub = find_id(s, id);
-    struct bytes uri = core_uri(s->core, id, ADDR_ROLE_PUB);
+    struct bytes uri = core_member_uri(s->core, id, ADDR_ROLE_PUB);
 
     if (uri.len == 0)
         return;
@@ -139,7 +139,7 @@ void subs_keep_only(struct subs *s, const struct ulid *ids, size_t n, kith_time 
     }
 }
 
-void subs_time(struct subs *s, struct turn *t)
+void subs_on_time(struct subs *s, struct turn *t)
 {
     struct sub *sub, *next;
     if (t->now_us < s->next_expiry_us)

@@ -19,9 +19,9 @@ void subs_linger(struct subs *s, const struct ulid *id, kith_time until_us);
 void subs_keep_only(struct subs *s, const struct ulid *ids, size_t n, kith_time until_us);
 
 /* Returns the member that owns this PUB address, or NULL if it is not subscribed to. */
-const struct ulid *subs_publisher(const struct subs *s, struct bytes pub_uri);
+const struct ulid *subs_find_publisher(const struct subs *s, struct bytes pub_uri);
 
-void subs_time(struct subs *s, struct turn *t);
+void subs_on_time(struct subs *s, struct turn *t);
 kith_time subs_deadline(const struct subs *s);
 
 #endif

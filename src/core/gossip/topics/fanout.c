@@ -47,7 +47,7 @@ static size_t assign_part(const struct ring_range *r, size_t from, size_t to,
     return n + 1;
 }
 
-size_t fanout_direct(bool narrow)
+size_t fanout_direct_max(bool narrow)
 {
     return narrow ? FANOUT_NARROW : FANOUT_DIRECT;
 }
@@ -59,7 +59,7 @@ size_t fanout(const struct ulid *peers, size_t n, const struct ulid *self,
     struct ring_range r = range_between(peers, n, self, before);
     size_t parts = plan->narrow ? FANOUT_NARROW : FANOUT_PARTS, out = 0;
     *ret_served = r.count;
-    if (r.count <= fanout_direct(plan->narrow)) {
+    if (r.count <= fanout_direct_max(plan->narrow)) {
         for (; out < r.count; out++)
             ret[out] = (struct fanout){.to = *peer_at(&r, out)};
         return out;

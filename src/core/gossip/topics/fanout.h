@@ -38,7 +38,7 @@ struct fanout_plan {
 };
 
 /* The largest number of recipients that are all sent to directly. */
-size_t fanout_direct(bool narrow);
+size_t fanout_direct_max(bool narrow);
 
 /*
  * Covers the peers strictly between `self` and `before` on the ring, or all except `self` if the two are equal. `peers`

@@ -21,7 +21,7 @@ struct node {
     TREE_ENTRY(node) by_id;
 };
 
-struct cached_topic { /* a cached result of interest_peers() */
+struct cached_topic { /* a cached result of interest_find_peers() */
     struct bytes text;
     bool remote; /* the topic is from another cluster */
     struct ulid *peers;
@@ -87,30 +87,30 @@ struct interest *interest_new(struct core *core)
 
 /* ---- the result cache ---- */
 
-static void evict_topic(struct interest *in, struct cached_topic *k)
+static void evict_topic(struct interest *in, struct cached_topic *c)
 {
-    TREE_REMOVE(known_tree, &in->cache, k);
+    TREE_REMOVE(known_tree, &in->cache, c);
     in->cache_n--;
-    free_text(k->text);
-    mem_free(k->peers);
-    mem_free(k);
+    free_text(c->text);
+    mem_free(c->peers);
+    mem_free(c);
 }
 
 static void clear_cache(struct interest *in)
 {
-    struct cached_topic *k, *next;
-    TREE_FOREACH_SAFE(k, known_tree, &in->cache, next)
-    evict_topic(in, k);
+    struct cached_topic *c, *next;
+    TREE_FOREACH_SAFE(c, known_tree, &in->cache, next)
+    evict_topic(in, c);
 }
 
 static void evict_if_full(struct interest *in)
 {
-    struct cached_topic *k, *oldest = NULL;
+    struct cached_topic *c, *oldest = NULL;
     if (in->cache_n < INTEREST_TOPICS_MAX)
         return;
-    TREE_FOREACH (k, known_tree, &in->cache) {
-        if (!oldest || k->last_used < oldest->last_used)
-            oldest = k;
+    TREE_FOREACH (c, known_tree, &in->cache) {
+        if (!oldest || c->last_used < oldest->last_used)
+            oldest = c;
     }
     assert(oldest);
     evict_topic(in, oldest);
@@ -131,7 +131,7 @@ static size_t lower_bound_id(const struct ulid *ids, size_t n, const struct ulid
     return low;
 }
 
-static void shared_add(struct shared_pattern *s, const struct ulid *id)
+static void pattern_add_node(struct shared_pattern *s, const struct ulid *id)
 {
     size_t at = lower_bound_id(s->nodes, s->nodes_n, id);
     s->nodes = mem_grow(s->nodes, s->nodes_n + 1, sizeof(*s->nodes));
@@ -140,7 +140,8 @@ static void shared_add(struct shared_pattern *s, const struct ulid *id)
     s->nodes_n++;
 }
 
-static void shared_remove(struct interest *in, struct shared_pattern *s, const struct ulid *id)
+static void pattern_remove_node(struct interest *in, struct shared_pattern *s,
+                                const struct ulid *id)
 {
     size_t at = lower_bound_id(s->nodes, s->nodes_n, id);
     s->nodes_n--;
@@ -154,7 +155,7 @@ static void shared_remove(struct interest *in, struct shared_pattern *s, const s
 }
 
 /* Finds or creates the entry. NULL if the pattern does not parse, as when another version wrote it. */
-static struct shared_pattern *shared_get(struct interest *in, struct bytes text)
+static struct shared_pattern *get_or_add_pattern(struct interest *in, struct bytes text)
 {
     struct shared_pattern search = {.text = text};
     struct shared_pattern *s = TREE_FIND(shared_tree, &in->shared, &search);
@@ -168,7 +169,7 @@ static struct shared_pattern *shared_get(struct interest *in, struct bytes text)
     return s;
 }
 
-static struct node *node_get(struct interest *in, const struct ulid *id)
+static struct node *get_or_add_node(struct interest *in, const struct ulid *id)
 {
     struct node search = {.id = *id};
     struct node *n = TREE_FIND(node_tree, &in->nodes, &search);
@@ -183,7 +184,7 @@ static struct node *node_get(struct interest *in, const struct ulid *id)
 static void node_clear(struct interest *in, struct node *n)
 {
     for (uint32_t i = 0; i < n->patterns_n; i++)
-        shared_remove(in, n->patterns[i], &n->id);
+        pattern_remove_node(in, n->patterns[i], &n->id);
     n->patterns_n = 0;
 }
 
@@ -212,13 +213,13 @@ void interest_apply_row(struct interest *in, const struct row *row)
     memcpy(id.b, row->key.data, sizeof(id.b));
     if (row->value.len > 0)
         (void)interest_row_decode(&value, row->value, &mem, &err); /* validated by core/state */
-    struct node *n = node_get(in, &id);
+    struct node *n = get_or_add_node(in, &id);
     node_clear(in, n);
     for (uint32_t i = 0; i < value.patterns_n; i++) {
-        struct shared_pattern *s = shared_get(in, value.patterns[i]);
+        struct shared_pattern *s = get_or_add_pattern(in, value.patterns[i]);
         if (!s || node_has(n, s))
             continue;
-        shared_add(s, &id);
+        pattern_add_node(s, &id);
         n->patterns[n->patterns_n++] = s;
     }
     if (n->patterns_n == 0)
@@ -227,7 +228,7 @@ void interest_apply_row(struct interest *in, const struct row *row)
     arena_deinit(&mem);
 }
 
-void interest_members_changed(struct interest *in)
+void interest_on_members_changed(struct interest *in)
 {
     clear_cache(in);
 }
@@ -264,14 +265,14 @@ static void merge_sorted_ids(struct ulid **ret, size_t *n, const struct ulid *mo
     *n = count;
 }
 
-static void filter_live_peers(struct interest *in, struct cached_topic *k)
+static void filter_live_peers(struct interest *in, struct cached_topic *c)
 {
     size_t n = 0;
-    for (size_t i = 0; i < k->peers_n; i++) {
-        if (!ulid_equal(&k->peers[i], &in->core->self) && core_alive(in->core, &k->peers[i]))
-            k->peers[n++] = k->peers[i];
+    for (size_t i = 0; i < c->peers_n; i++) {
+        if (!ulid_equal(&c->peers[i], &in->core->self) && core_is_alive(in->core, &c->peers[i]))
+            c->peers[n++] = c->peers[i];
     }
-    k->peers_n = n;
+    c->peers_n = n;
 }
 
 static struct cached_topic *match_and_cache(struct interest *in, struct bytes text,
@@ -279,29 +280,29 @@ static struct cached_topic *match_and_cache(struct interest *in, struct bytes te
 {
     struct shared_pattern *s;
     evict_if_full(in);
-    struct cached_topic *k = mem_alloc(sizeof(*k));
-    k->text = copy_text(text);
-    k->remote = topic->cluster.len > 0;
+    struct cached_topic *c = mem_alloc(sizeof(*c));
+    c->text = copy_text(text);
+    c->remote = topic->cluster.len > 0;
     TREE_FOREACH (s, shared_tree, &in->shared) {
         if (pattern_match(&s->pattern, topic))
-            merge_sorted_ids(&k->peers, &k->peers_n, s->nodes, s->nodes_n);
+            merge_sorted_ids(&c->peers, &c->peers_n, s->nodes, s->nodes_n);
     }
-    filter_live_peers(in, k);
-    TREE_INSERT(known_tree, &in->cache, k);
+    filter_live_peers(in, c);
+    TREE_INSERT(known_tree, &in->cache, c);
     in->cache_n++;
-    return k;
+    return c;
 }
 
-size_t interest_peers(struct interest *in, struct bytes text, const struct topic *topic,
-                      const struct ulid **ret)
+size_t interest_find_peers(struct interest *in, struct bytes text, const struct topic *topic,
+                           const struct ulid **ret)
 {
     struct cached_topic search = {.text = text, .remote = topic->cluster.len > 0};
-    struct cached_topic *k = TREE_FIND(known_tree, &in->cache, &search);
-    if (!k)
-        k = match_and_cache(in, text, topic);
-    k->last_used = ++in->lru_clock;
-    *ret = k->peers;
-    return k->peers_n;
+    struct cached_topic *c = TREE_FIND(known_tree, &in->cache, &search);
+    if (!c)
+        c = match_and_cache(in, text, topic);
+    c->last_used = ++in->lru_clock;
+    *ret = c->peers;
+    return c->peers_n;
 }
 
 /* ---- this peer's row ---- */
@@ -397,8 +398,8 @@ static void write_row(struct interest *in, struct turn *t)
     }
     interest_row_encode(&out, &value);
     struct bytes key = ulid_bytes(&in->core->self);
-    const struct row *held = state_get(t->state, TABLE_ID_INTEREST, key);
-    bool same = held ? bytes_equal(held->value, buf_bytes(&out)) : value.patterns_n == 0;
+    const struct row *stored = state_get(t->state, TABLE_ID_INTEREST, key);
+    bool same = stored ? bytes_equal(stored->value, buf_bytes(&out)) : value.patterns_n == 0;
     if (!same && state_put(t->state, TABLE_ID_INTEREST, key, buf_bytes(&out), /* major= */ 0,
                            /* expires_ms= */ 0) == 0) {
         in->written = true;
@@ -407,9 +408,9 @@ static void write_row(struct interest *in, struct turn *t)
     buf_deinit(&out);
 }
 
-void interest_time(struct interest *in, struct turn *t)
+void interest_on_time(struct interest *in, struct turn *t)
 {
-    if (t->now_us < in->write_at_us || !in->core->member)
+    if (t->now_us < in->write_at_us || !in->core->is_member)
         return;
     expire_patterns(in, t->now_us);
     write_row(in, t);
@@ -421,5 +422,5 @@ void interest_time(struct interest *in, struct turn *t)
 
 kith_time interest_deadline(const struct interest *in)
 {
-    return in->core->member ? in->write_at_us : KITH_NEVER;
+    return in->core->is_member ? in->write_at_us : KITH_NEVER;
 }

@@ -25,19 +25,19 @@ void interest_free(struct interest *in);
 /* Updates the index from a row of the table, which may be a tombstone. */
 void interest_apply_row(struct interest *in, const struct row *row);
 /* Call it when a member has died, left or returned. */
-void interest_members_changed(struct interest *in);
+void interest_on_members_changed(struct interest *in);
 
 /* Returns the other live peers that have a subscriber of the topic, sorted by id. *ret is valid until the next call
  * into this module. `topic` is the parsed form of `text`. */
-size_t interest_peers(struct interest *in, struct bytes text, const struct topic *topic,
-                      const struct ulid **ret);
+size_t interest_find_peers(struct interest *in, struct bytes text, const struct topic *topic,
+                           const struct ulid **ret);
 
 /* Replaces the set of local patterns. Order and duplicates do not matter. More than INTEREST_PATTERNS_MAX are
  * advertised as `#`: this peer then receives all messages, and filters them for its subscribers. */
 void interest_set_patterns(struct interest *in, struct turn *t, const struct bytes *patterns,
                            size_t n);
 
-void interest_time(struct interest *in, struct turn *t);
+void interest_on_time(struct interest *in, struct turn *t);
 kith_time interest_deadline(const struct interest *in);
 
 #endif

@@ -18,7 +18,7 @@ struct listener {
     struct pattern patterns[LISTENER_PATTERNS];
     uint32_t patterns_n;
     bool for_bus; /* messages from the message bus are not echoed to this subscriber */
-    kith_time until_us, lease_us;
+    kith_time expires_us, lease_us;
     struct queued_message *head, **end;
     uint32_t waiting;
     size_t waiting_bytes;
@@ -53,41 +53,41 @@ struct listeners *listeners_new(void)
     return l;
 }
 
-static void drop_oldest(struct listener *r)
+static void drop_oldest(struct listener *sub)
 {
-    struct queued_message *first = r->head;
-    r->head = first->next;
-    if (!r->head)
-        r->end = &r->head;
-    r->waiting--;
-    r->waiting_bytes -= first->bytes;
+    struct queued_message *first = sub->head;
+    sub->head = first->next;
+    if (!sub->head)
+        sub->end = &sub->head;
+    sub->waiting--;
+    sub->waiting_bytes -= first->bytes;
     arena_deinit(&first->mem);
     mem_free(first);
 }
 
-static void clear_patterns(struct listener *r)
+static void clear_patterns(struct listener *sub)
 {
-    for (uint32_t i = 0; i < r->patterns_n; i++)
-        mem_free((void *)(uintptr_t)r->texts[i].data);
-    r->patterns_n = 0;
+    for (uint32_t i = 0; i < sub->patterns_n; i++)
+        mem_free((void *)(uintptr_t)sub->texts[i].data);
+    sub->patterns_n = 0;
 }
 
-static void remove_listener(struct listeners *l, struct listener *r)
+static void remove_listener(struct listeners *l, struct listener *sub)
 {
-    TREE_REMOVE(listener_tree, &l->tree, r);
+    TREE_REMOVE(listener_tree, &l->tree, sub);
     l->count--;
     l->changed = true;
-    while (r->head)
-        drop_oldest(r);
-    clear_patterns(r);
-    mem_free(r);
+    while (sub->head)
+        drop_oldest(sub);
+    clear_patterns(sub);
+    mem_free(sub);
 }
 
 void listeners_free(struct listeners *l)
 {
-    struct listener *r, *next;
-    TREE_FOREACH_SAFE(r, listener_tree, &l->tree, next)
-    remove_listener(l, r);
+    struct listener *sub, *next;
+    TREE_FOREACH_SAFE(sub, listener_tree, &l->tree, next)
+    remove_listener(l, sub);
     mem_free(l);
 }
 
@@ -111,41 +111,41 @@ static const char *validate_patterns(const struct subscribe *s)
     return s->patterns_n == 0 ? "there is none" : NULL;
 }
 
-static bool same_patterns(const struct listener *r, const struct subscribe *s)
+static bool same_patterns(const struct listener *sub, const struct subscribe *s)
 {
-    bool same = r->patterns_n == s->patterns_n;
+    bool same = sub->patterns_n == s->patterns_n;
     for (uint32_t i = 0; same && i < s->patterns_n; i++)
-        same = bytes_equal(r->texts[i], s->patterns[i]);
+        same = bytes_equal(sub->texts[i], s->patterns[i]);
     return same;
 }
 
-static void set_patterns(struct listeners *l, struct listener *r, const struct subscribe *s)
+static void set_patterns(struct listeners *l, struct listener *sub, const struct subscribe *s)
 {
-    if (same_patterns(r, s))
+    if (same_patterns(sub, s))
         return;
-    clear_patterns(r);
+    clear_patterns(sub);
     for (uint32_t i = 0; i < s->patterns_n; i++) {
         struct bytes text = s->patterns[i];
-        r->texts[i] = bytes_of(mem_copy(text.data, text.len), text.len);
-        (void)pattern_parse(&r->patterns[i], text); /* already validated */
+        sub->texts[i] = bytes_of(mem_copy(text.data, text.len), text.len);
+        (void)pattern_parse(&sub->patterns[i], text); /* already validated */
     }
-    r->patterns_n = s->patterns_n;
+    sub->patterns_n = s->patterns_n;
     l->changed = true;
 }
 
 static struct listener *find_or_add_listener(struct listeners *l, const struct ulid *client,
                                              uint64_t number)
 {
-    struct listener *r = find_listener(l, client, number);
-    if (r || l->count == LISTENERS_MAX)
-        return r;
-    r = mem_alloc(sizeof(*r));
-    r->client = *client;
-    r->number = number;
-    r->end = &r->head;
-    TREE_INSERT(listener_tree, &l->tree, r);
+    struct listener *sub = find_listener(l, client, number);
+    if (sub || l->count == LISTENERS_MAX)
+        return sub;
+    sub = mem_alloc(sizeof(*sub));
+    sub->client = *client;
+    sub->number = number;
+    sub->end = &sub->head;
+    TREE_INSERT(listener_tree, &l->tree, sub);
     l->count++;
-    return r;
+    return sub;
 }
 
 static kith_time clamp_lease(uint32_t lease_ms)
@@ -163,64 +163,64 @@ enum listeners_result listeners_subscribe(struct listeners *l, struct turn *t,
     *ret_why = validate_patterns(s);
     if (*ret_why)
         return LISTENERS_BAD_PATTERN;
-    struct listener *r = find_or_add_listener(l, &in->envelope->sender, s->subscription);
-    if (!r)
+    struct listener *sub = find_or_add_listener(l, &in->envelope->sender, s->subscription);
+    if (!sub)
         return LISTENERS_FULL;
-    set_patterns(l, r, s);
-    r->for_bus = s->for_bus;
-    r->route = in->route;
-    if (r->correlation == 0)
-        r->correlation = in->envelope->correlation;
-    r->lease_us = clamp_lease(s->lease_ms);
-    r->until_us = t->now_us + r->lease_us;
-    l->next_expiry_us = kith_time_min(l->next_expiry_us, r->until_us);
-    *ret_lease_ms = (uint32_t)(r->lease_us / KITH_MS);
+    set_patterns(l, sub, s);
+    sub->for_bus = s->for_bus;
+    sub->route = in->route;
+    if (sub->correlation == 0)
+        sub->correlation = in->envelope->correlation;
+    sub->lease_us = clamp_lease(s->lease_ms);
+    sub->expires_us = t->now_us + sub->lease_us;
+    l->next_expiry_us = kith_time_min(l->next_expiry_us, sub->expires_us);
+    *ret_lease_ms = (uint32_t)(sub->lease_us / KITH_MS);
     return LISTENERS_DONE;
 }
 
 void listeners_unsubscribe(struct listeners *l, const struct ulid *client, uint64_t number)
 {
-    struct listener *r = find_listener(l, client, number);
-    if (r)
-        remove_listener(l, r);
+    struct listener *sub = find_listener(l, client, number);
+    if (sub)
+        remove_listener(l, sub);
 }
 
 void listeners_ack(struct listeners *l, struct turn *t, const struct ulid *client,
                    const struct taken *taken)
 {
-    struct listener *r = find_listener(l, client, taken->subscription);
-    if (!r)
+    struct listener *sub = find_listener(l, client, taken->subscription);
+    if (!sub)
         return;
-    while (r->acked < taken->count && r->acked < r->sent)
-        r->acked_bytes += r->sizes[r->acked++ % LISTENER_WINDOW];
-    r->until_us = t->now_us + r->lease_us; /* an acknowledgement renews the lease */
+    while (sub->acked < taken->count && sub->acked < sub->sent)
+        sub->acked_bytes += sub->sizes[sub->acked++ % LISTENER_WINDOW];
+    sub->expires_us = t->now_us + sub->lease_us; /* an acknowledgement renews the lease */
     l->pending = true;
 }
 
 /* ---- messages ---- */
 
-static bool matches_topic(const struct listener *r, const struct topic *topic)
+static bool matches_topic(const struct listener *sub, const struct topic *topic)
 {
-    for (uint32_t i = 0; i < r->patterns_n; i++) {
-        if (pattern_match(&r->patterns[i], topic))
+    for (uint32_t i = 0; i < sub->patterns_n; i++) {
+        if (pattern_match(&sub->patterns[i], topic))
             return true;
     }
     return false;
 }
 
-static void enqueue_message(struct listeners *l, struct listener *r,
+static void enqueue_message(struct listeners *l, struct listener *sub,
                             const struct topic_delivery *message)
 {
     struct queued_message *entry = mem_alloc(sizeof(*entry));
     topic_delivery_copy(&entry->mem, &entry->message, message);
     entry->bytes = message->payload.len + message->topic.len + sizeof(*entry);
-    *r->end = entry;
-    r->end = &entry->next;
-    r->waiting++;
-    r->waiting_bytes += entry->bytes;
-    while (r->waiting > LISTENER_WAITING || r->waiting_bytes > LISTENER_WAITING_BYTES) {
-        drop_oldest(r);
-        r->dropped++;
+    *sub->end = entry;
+    sub->end = &entry->next;
+    sub->waiting++;
+    sub->waiting_bytes += entry->bytes;
+    while (sub->waiting > LISTENER_WAITING || sub->waiting_bytes > LISTENER_WAITING_BYTES) {
+        drop_oldest(sub);
+        sub->dropped++;
         l->dropped++;
     }
 }
@@ -228,11 +228,11 @@ static void enqueue_message(struct listeners *l, struct listener *r,
 uint32_t listeners_offer(struct listeners *l, const struct topic *topic,
                          const struct topic_delivery *message)
 {
-    struct listener *r;
+    struct listener *sub;
     uint32_t n = 0;
-    TREE_FOREACH (r, listener_tree, &l->tree) {
-        if (matches_topic(r, topic) && !(r->for_bus && message->bus)) {
-            enqueue_message(l, r, message);
+    TREE_FOREACH (sub, listener_tree, &l->tree) {
+        if (matches_topic(sub, topic) && !(sub->for_bus && message->bus)) {
+            enqueue_message(l, sub, message);
             n++;
         }
     }
@@ -240,75 +240,76 @@ uint32_t listeners_offer(struct listeners *l, const struct topic *topic,
     return n;
 }
 
-uint32_t listeners_matching(const struct listeners *l, const struct topic *topic)
+uint32_t listeners_count_matching(const struct listeners *l, const struct topic *topic)
 {
     struct listener_tree tree = l->tree;
-    struct listener *r;
+    struct listener *sub;
     uint32_t n = 0;
-    TREE_FOREACH (r, listener_tree, &tree)
-        n += matches_topic(r, topic);
+    TREE_FOREACH (sub, listener_tree, &tree)
+        n += matches_topic(sub, topic);
     return n;
 }
 
-static bool is_window_open(const struct listener *r)
+static bool is_window_open(const struct listener *sub)
 {
-    return r->sent - r->acked < LISTENER_WINDOW &&
-           r->sent_bytes - r->acked_bytes < LISTENER_WINDOW_BYTES;
+    return sub->sent - sub->acked < LISTENER_WINDOW &&
+           sub->sent_bytes - sub->acked_bytes < LISTENER_WINDOW_BYTES;
 }
 
 /* Sends one delivery frame with as many messages as fit. */
-static void send_delivery(struct listener *r, struct turn *t)
+static void send_delivery(struct listener *sub, struct turn *t)
 {
     struct topic_delivery messages[LISTENER_FRAME];
     struct delivery delivery = {
-        .subscription = r->number, .messages = messages, .dropped = r->dropped};
+        .subscription = sub->number, .messages = messages, .dropped = sub->dropped};
     struct buf payload = {0};
     size_t bytes = 0;
-    const struct queued_message *entry = r->head;
+    const struct queued_message *entry = sub->head;
     while (entry && delivery.messages_n < LISTENER_FRAME && bytes < LISTENER_FRAME_BYTES &&
-           is_window_open(r)) {
+           is_window_open(sub)) {
         messages[delivery.messages_n++] = entry->message;
         bytes += entry->bytes;
-        r->sizes[r->sent++ % LISTENER_WINDOW] = (uint32_t)entry->bytes;
-        r->sent_bytes += entry->bytes;
+        sub->sizes[sub->sent++ % LISTENER_WINDOW] = (uint32_t)entry->bytes;
+        sub->sent_bytes += entry->bytes;
         entry = entry->next;
     }
     delivery_encode(&payload, &delivery);
-    post_reply(t->post, t->out, r->route, WIRE_DELIVERY, buf_bytes(&payload), r->correlation);
+    post_reply(t->post, t->out, sub->route, WIRE_DELIVERY, buf_bytes(&payload), sub->correlation);
     buf_deinit(&payload);
     for (uint32_t i = 0; i < delivery.messages_n; i++)
-        drop_oldest(r);
+        drop_oldest(sub);
 }
 
 void listeners_flush(struct listeners *l, struct turn *t)
 {
-    struct listener *r;
+    struct listener *sub;
     if (!l->pending)
         return;
     l->pending = false;
-    TREE_FOREACH (r, listener_tree, &l->tree) {
-        while (r->head && is_window_open(r))
-            send_delivery(r, t);
+    TREE_FOREACH (sub, listener_tree, &l->tree) {
+        while (sub->head && is_window_open(sub))
+            send_delivery(sub, t);
     }
 }
 
 /* ---- queries and timers ---- */
 
-size_t listeners_patterns(const struct listeners *l, struct arena *mem, const struct bytes **ret)
+size_t listeners_list_patterns(const struct listeners *l, struct arena *mem,
+                               const struct bytes **ret)
 {
     struct listener_tree tree = l->tree;
     struct bytes *texts = arena_array(mem, l->count * LISTENER_PATTERNS, sizeof(*texts));
-    struct listener *r;
+    struct listener *sub;
     size_t n = 0;
-    TREE_FOREACH (r, listener_tree, &tree) {
-        for (uint32_t i = 0; i < r->patterns_n; i++)
-            texts[n++] = r->texts[i];
+    TREE_FOREACH (sub, listener_tree, &tree) {
+        for (uint32_t i = 0; i < sub->patterns_n; i++)
+            texts[n++] = sub->texts[i];
     }
     *ret = texts;
     return n;
 }
 
-bool listeners_changed(struct listeners *l)
+bool listeners_take_changed(struct listeners *l)
 {
     bool changed = l->changed;
     l->changed = false;
@@ -325,18 +326,18 @@ uint64_t listeners_dropped(const struct listeners *l)
     return l->dropped;
 }
 
-void listeners_time(struct listeners *l, struct turn *t)
+void listeners_on_time(struct listeners *l, struct turn *t)
 {
-    struct listener *r, *next;
+    struct listener *sub, *next;
     if (t->now_us < l->next_expiry_us)
         return;
     l->next_expiry_us = KITH_NEVER;
-    TREE_FOREACH_SAFE(r, listener_tree, &l->tree, next)
+    TREE_FOREACH_SAFE(sub, listener_tree, &l->tree, next)
     {
-        if (r->until_us <= t->now_us)
-            remove_listener(l, r);
+        if (sub->expires_us <= t->now_us)
+            remove_listener(l, sub);
         else
-            l->next_expiry_us = kith_time_min(l->next_expiry_us, r->until_us);
+            l->next_expiry_us = kith_time_min(l->next_expiry_us, sub->expires_us);
     }
 }
 

@@ -41,24 +41,25 @@ void listeners_ack(struct listeners *l, struct turn *t, const struct ulid *clien
                    const struct taken *taken);
 
 /* Handles subscribe, taken and unsubscribe (listener_requests.c). Returns false for other message kinds. */
-bool listeners_request(struct listeners *l, struct turn *t, const struct incoming *in);
+bool listeners_on_request(struct listeners *l, struct turn *t, const struct incoming *in);
 
 /* Queues the message for each matching subscription, and returns their number. */
 uint32_t listeners_offer(struct listeners *l, const struct topic *topic,
                          const struct topic_delivery *message);
 /* The number of subscriptions that match the topic. */
-uint32_t listeners_matching(const struct listeners *l, const struct topic *topic);
+uint32_t listeners_count_matching(const struct listeners *l, const struct topic *topic);
 /* Sends queued messages as far as the windows allow. Call it at the end of each step. */
 void listeners_flush(struct listeners *l, struct turn *t);
 
 /* Lists the patterns of all subscriptions, with duplicates. The array is allocated in `mem`. */
-size_t listeners_patterns(const struct listeners *l, struct arena *mem, const struct bytes **ret);
+size_t listeners_list_patterns(const struct listeners *l, struct arena *mem,
+                               const struct bytes **ret);
 /* Whether the patterns have changed since the last call. */
-bool listeners_changed(struct listeners *l);
+bool listeners_take_changed(struct listeners *l);
 size_t listeners_total(const struct listeners *l);
 uint64_t listeners_dropped(const struct listeners *l); /* messages, since start */
 
-void listeners_time(struct listeners *l, struct turn *t); /* expires leases */
+void listeners_on_time(struct listeners *l, struct turn *t); /* expires leases */
 kith_time listeners_deadline(const struct listeners *l);
 
 #endif

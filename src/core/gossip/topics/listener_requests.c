@@ -1,7 +1,8 @@
 /* Decodes clients' subscription requests and sends the responses. */
 #include "core/gossip/topics/listener.h"
 
-static void bad_request(struct turn *t, const struct incoming *in, const struct wire_error *err)
+static void fail_bad_request(struct turn *t, const struct incoming *in,
+                             const struct wire_error *err)
 {
     turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err->field, err->why);
 }
@@ -15,7 +16,7 @@ static void handle_subscribe(struct listeners *l, struct turn *t, const struct i
     struct wire_error err;
     const char *why;
     if (subscribe_decode(&subscribe, in->payload, &mem, &err) != 0) {
-        bad_request(t, in, &err);
+        fail_bad_request(t, in, &err);
         arena_deinit(&mem);
         return;
     }
@@ -43,7 +44,7 @@ static void handle_ack(struct listeners *l, struct turn *t, const struct incomin
     struct taken taken;
     struct wire_error err;
     if (taken_decode(&taken, in->payload, /* mem= */ NULL, &err) != 0)
-        bad_request(t, in, &err);
+        fail_bad_request(t, in, &err);
     else
         listeners_ack(l, t, &in->envelope->sender, &taken);
 }
@@ -53,12 +54,12 @@ static void handle_unsubscribe(struct listeners *l, struct turn *t, const struct
     struct unsubscribe unsubscribe;
     struct wire_error err;
     if (unsubscribe_decode(&unsubscribe, in->payload, /* mem= */ NULL, &err) != 0)
-        bad_request(t, in, &err);
+        fail_bad_request(t, in, &err);
     else
         listeners_unsubscribe(l, &in->envelope->sender, unsubscribe.subscription);
 }
 
-bool listeners_request(struct listeners *l, struct turn *t, const struct incoming *in)
+bool listeners_on_request(struct listeners *l, struct turn *t, const struct incoming *in)
 {
     switch (in->envelope->kind) {
     case WIRE_SUBSCRIBE:

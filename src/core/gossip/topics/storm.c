@@ -33,12 +33,12 @@ static uint32_t reserve_of(enum topic_priority priority)
     return 200;
 }
 
-bool storm_publish(struct storm *s, kith_time now_us, enum topic_priority priority, uint32_t cost,
-                   size_t copies)
+bool storm_charge_publish(struct storm *s, kith_time now_us, enum topic_priority priority,
+                          uint32_t cost, size_t copies)
 {
     uint32_t reserve = reserve_of(priority);
-    if (!token_bucket_has(&s->messages, origin_messages, now_us, 1, reserve) ||
-        !token_bucket_has(&s->bytes, origin_bytes, now_us, cost, reserve))
+    if (!token_bucket_can_take(&s->messages, origin_messages, now_us, 1, reserve) ||
+        !token_bucket_can_take(&s->bytes, origin_bytes, now_us, cost, reserve))
         return false;
     if (copies > 0 && !charge_lane(s, now_us, STORM_OWN, cost * (uint32_t)copies))
         return false;
@@ -47,7 +47,7 @@ bool storm_publish(struct storm *s, kith_time now_us, enum topic_priority priori
     return true;
 }
 
-bool storm_forward(struct storm *s, kith_time now_us, uint32_t cost, size_t copies)
+bool storm_charge_forward(struct storm *s, kith_time now_us, uint32_t cost, size_t copies)
 {
     return copies == 0 || charge_lane(s, now_us, STORM_FORWARDED, cost * (uint32_t)copies);
 }

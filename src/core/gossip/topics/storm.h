@@ -36,9 +36,9 @@ uint32_t storm_cost(struct bytes topic, struct bytes payload);
 
 /* Charges a locally published message that is sent as `copies` copies. If a limit is exceeded, charges nothing and
  * returns false. */
-bool storm_publish(struct storm *s, kith_time now_us, enum topic_priority priority, uint32_t cost,
-                   size_t copies);
+bool storm_charge_publish(struct storm *s, kith_time now_us, enum topic_priority priority,
+                          uint32_t cost, size_t copies);
 /* Likewise for a forwarded message, which counts only against the lane's limit. */
-bool storm_forward(struct storm *s, kith_time now_us, uint32_t cost, size_t copies);
+bool storm_charge_forward(struct storm *s, kith_time now_us, uint32_t cost, size_t copies);
 
 #endif

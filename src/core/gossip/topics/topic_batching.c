@@ -16,12 +16,12 @@ struct queued_item {
 
 struct peer_queue {
     struct ulid to;
-    struct queued_item parts[TOPIC_BATCHING_ITEMS];
-    uint32_t parts_n;
+    struct queued_item items[TOPIC_BATCHING_ITEMS];
+    uint32_t items_n;
     struct buf bytes;
-    kith_time due_us;  /* KITH_NEVER: empty */
-    kith_time sent_us; /* time of the last frame */
-    kith_time lane_us; /* time of the last frame on the dedicated connection */
+    kith_time due_us;       /* KITH_NEVER: empty */
+    kith_time sent_us;      /* time of the last frame */
+    kith_time lane_sent_us; /* time of the last frame on the dedicated connection */
     TREE_ENTRY(peer_queue) by_to;
 };
 
@@ -43,40 +43,40 @@ struct topic_batcher {
 
 struct topic_batcher *topic_batching_new(topic_batching_send *send, void *arg)
 {
-    struct topic_batcher *p = mem_alloc(sizeof(*p));
-    p->send = send;
-    p->send_arg = arg;
-    p->due_us = KITH_NEVER;
-    return p;
+    struct topic_batcher *b = mem_alloc(sizeof(*b));
+    b->send = send;
+    b->send_arg = arg;
+    b->due_us = KITH_NEVER;
+    return b;
 }
 
-static void free_queue(struct topic_batcher *p, struct peer_queue *q)
+static void free_queue(struct topic_batcher *b, struct peer_queue *q)
 {
-    TREE_REMOVE(topic_batching_tree, &p->tree, q);
+    TREE_REMOVE(topic_batching_tree, &b->tree, q);
     buf_deinit(&q->bytes);
     mem_free(q);
 }
 
-void topic_batching_free(struct topic_batcher *p)
+void topic_batching_free(struct topic_batcher *b)
 {
     struct peer_queue *q, *next;
-    TREE_FOREACH_SAFE(q, topic_batching_tree, &p->tree, next)
-    free_queue(p, q);
-    mem_free(p);
+    TREE_FOREACH_SAFE(q, topic_batching_tree, &b->tree, next)
+    free_queue(b, q);
+    mem_free(b);
 }
 
-static struct peer_queue *find_or_add_queue(struct topic_batcher *p, const struct ulid *to)
+static struct peer_queue *find_or_add_queue(struct topic_batcher *b, const struct ulid *to)
 {
     struct peer_queue search = {.to = *to};
-    struct peer_queue *q = TREE_FIND(topic_batching_tree, &p->tree, &search);
+    struct peer_queue *q = TREE_FIND(topic_batching_tree, &b->tree, &search);
     if (q)
         return q;
     q = mem_alloc(sizeof(*q));
     q->to = *to;
     q->due_us = KITH_NEVER;
     q->sent_us = -TOPIC_BATCHING_GAP;
-    q->lane_us = -TOPIC_BATCHING_WARM;
-    TREE_INSERT(topic_batching_tree, &p->tree, q);
+    q->lane_sent_us = -TOPIC_BATCHING_WARM;
+    TREE_INSERT(topic_batching_tree, &b->tree, q);
     return q;
 }
 
@@ -85,18 +85,18 @@ static struct peer_queue *find_or_add_queue(struct topic_batcher *p, const struc
 static void encode_batch(const struct peer_queue *q, struct buf *ret)
 {
     struct topic_item items[TOPIC_BATCHING_ITEMS];
-    for (uint32_t i = 0; i < q->parts_n; i++) {
-        const struct queued_item *part = &q->parts[i];
+    for (uint32_t i = 0; i < q->items_n; i++) {
+        const struct queued_item *part = &q->items[i];
         items[i] = (struct topic_item){.message = bytes_of(q->bytes.data + part->from, part->len),
                                        .hops = part->hops,
                                        .before = part->before,
                                        .tree = part->tree};
     }
-    topic_batch_encode(ret, &(struct topic_batch){.items = items, .items_n = q->parts_n});
+    topic_batch_encode(ret, &(struct topic_batch){.items = items, .items_n = q->items_n});
 }
 
 /* Compresses the payload in place, if that saves enough. */
-static void compress_batch(struct topic_batcher *p, struct buf *payload)
+static void compress_batch(struct topic_batcher *b, struct buf *payload)
 {
     size_t len = payload->len;
     if (len < TOPIC_BATCHING_ZSTD_MIN)
@@ -108,40 +108,40 @@ static void compress_batch(struct topic_batcher *p, struct buf *payload)
         struct topic_batch batch = {.packed = bytes_of(packed, n), .unpacked_bytes = (uint32_t)len};
         buf_reset(payload);
         topic_batch_encode(payload, &batch);
-        p->counts.packed++;
-        p->counts.saved_bytes += len - payload->len;
+        b->counts.packed++;
+        b->counts.saved_bytes += len - payload->len;
     }
     mem_free(packed);
 }
 
-static void send_batch(struct topic_batcher *p, struct turn *t, struct peer_queue *q)
+static void send_batch(struct topic_batcher *b, struct turn *t, struct peer_queue *q)
 {
     struct buf payload = {0};
-    bool warm = t->now_us - q->lane_us < TOPIC_BATCHING_WARM;
+    bool warm = t->now_us - q->lane_sent_us < TOPIC_BATCHING_WARM;
     encode_batch(q, &payload);
-    compress_batch(p, &payload);
-    if (p->send(p->send_arg, t, &q->to, buf_bytes(&payload), warm))
-        q->lane_us = t->now_us;
-    p->counts.frames++;
-    p->counts.messages += q->parts_n;
-    p->counts.bytes += payload.len;
+    compress_batch(b, &payload);
+    if (b->send(b->send_arg, t, &q->to, buf_bytes(&payload), warm))
+        q->lane_sent_us = t->now_us;
+    b->counts.frames++;
+    b->counts.messages += q->items_n;
+    b->counts.bytes += payload.len;
     buf_deinit(&payload);
     buf_deinit(&q->bytes);
-    q->parts_n = 0;
+    q->items_n = 0;
     q->due_us = KITH_NEVER;
     q->sent_us = t->now_us;
 }
 
 static bool is_batch_full(const struct peer_queue *q)
 {
-    return q->parts_n == TOPIC_BATCHING_ITEMS || q->bytes.len >= TOPIC_BATCHING_BYTES;
+    return q->items_n == TOPIC_BATCHING_ITEMS || q->bytes.len >= TOPIC_BATCHING_BYTES;
 }
 
-void topic_batching_add(struct topic_batcher *p, struct turn *t, const struct ulid *to,
+void topic_batching_add(struct topic_batcher *b, struct turn *t, const struct ulid *to,
                         const struct topic_item *item, bool urgent)
 {
-    struct peer_queue *q = find_or_add_queue(p, to);
-    struct queued_item *part = &q->parts[q->parts_n++];
+    struct peer_queue *q = find_or_add_queue(b, to);
+    struct queued_item *part = &q->items[q->items_n++];
     *part = (struct queued_item){.from = q->bytes.len,
                                  .len = item->message.len,
                                  .hops = item->hops,
@@ -149,49 +149,49 @@ void topic_batching_add(struct topic_batcher *p, struct turn *t, const struct ul
                                  .tree = item->tree};
     buf_append(&q->bytes, item->message.data, item->message.len);
     if (is_batch_full(q)) {
-        send_batch(p, t, q);
+        send_batch(b, t, q);
         return;
     }
     kith_time due_us = urgent ? t->now_us : q->sent_us + TOPIC_BATCHING_GAP;
     q->due_us = kith_time_min(q->due_us, due_us);
-    p->due_us = kith_time_min(p->due_us, q->due_us);
+    b->due_us = kith_time_min(b->due_us, q->due_us);
 }
 
-static void prune_idle_queues(struct topic_batcher *p, kith_time now_us)
+static void prune_idle_queues(struct topic_batcher *b, kith_time now_us)
 {
     struct peer_queue *q, *next;
-    if (now_us < p->prune_us)
+    if (now_us < b->prune_us)
         return;
-    p->prune_us = now_us + TOPIC_BATCHING_WARM;
-    TREE_FOREACH_SAFE(q, topic_batching_tree, &p->tree, next)
+    b->prune_us = now_us + TOPIC_BATCHING_WARM;
+    TREE_FOREACH_SAFE(q, topic_batching_tree, &b->tree, next)
     {
-        if (q->parts_n == 0 && now_us - q->sent_us > TOPIC_BATCHING_WARM)
-            free_queue(p, q);
+        if (q->items_n == 0 && now_us - q->sent_us > TOPIC_BATCHING_WARM)
+            free_queue(b, q);
     }
 }
 
-void topic_batching_flush(struct topic_batcher *p, struct turn *t)
+void topic_batching_flush(struct topic_batcher *b, struct turn *t)
 {
     struct peer_queue *q;
-    if (t->now_us < p->due_us)
+    if (t->now_us < b->due_us)
         return;
-    p->due_us = KITH_NEVER;
-    TREE_FOREACH (q, topic_batching_tree, &p->tree) {
+    b->due_us = KITH_NEVER;
+    TREE_FOREACH (q, topic_batching_tree, &b->tree) {
         if (q->due_us <= t->now_us)
-            send_batch(p, t, q);
-        p->due_us = kith_time_min(p->due_us, q->due_us);
+            send_batch(b, t, q);
+        b->due_us = kith_time_min(b->due_us, q->due_us);
     }
-    prune_idle_queues(p, t->now_us);
+    prune_idle_queues(b, t->now_us);
 }
 
-kith_time topic_batching_deadline(const struct topic_batcher *p)
+kith_time topic_batching_deadline(const struct topic_batcher *b)
 {
-    return p->due_us;
+    return b->due_us;
 }
 
-const struct topic_batching_counts *topic_batching_get_counts(const struct topic_batcher *p)
+const struct topic_batching_counts *topic_batching_get_counts(const struct topic_batcher *b)
 {
-    return &p->counts;
+    return &b->counts;
 }
 
 /* ---- receiving ---- */

@@ -33,17 +33,17 @@ typedef bool topic_batching_send(void *arg, struct turn *t, const struct ulid *t
                                  struct bytes batch, bool warm);
 
 struct topic_batcher *topic_batching_new(topic_batching_send *send, void *arg);
-void topic_batching_free(struct topic_batcher *p);
+void topic_batching_free(struct topic_batcher *b);
 
 /* Queues a copy of the item. An `urgent` item is sent by the next flush, regardless of the gap. A full batch is sent
  * immediately. */
-void topic_batching_add(struct topic_batcher *p, struct turn *t, const struct ulid *to,
+void topic_batching_add(struct topic_batcher *b, struct turn *t, const struct ulid *to,
                         const struct topic_item *item, bool urgent);
 
 /* Sends the batches that are due. Call it at the end of each step, and at the deadline. */
-void topic_batching_flush(struct topic_batcher *p, struct turn *t);
-kith_time topic_batching_deadline(const struct topic_batcher *p);
-const struct topic_batching_counts *topic_batching_get_counts(const struct topic_batcher *p);
+void topic_batching_flush(struct topic_batcher *b, struct turn *t);
+kith_time topic_batching_deadline(const struct topic_batcher *b);
+const struct topic_batching_counts *topic_batching_get_counts(const struct topic_batcher *b);
 
 /* Decodes a topic_batch into `mem`, and decompresses it if necessary. Returns 0, or WIRE_BAD with *err set. */
 int topic_batching_decode(struct topic_batch *ret, struct bytes payload, struct arena *mem,

@@ -25,27 +25,27 @@ struct topic_routing {
 
 /* ---- connections ---- */
 
-static bool take_express_budget(struct topic_routing *c, const struct turn *t, struct bytes batch,
+static bool take_express_budget(struct topic_routing *r, const struct turn *t, struct bytes batch,
                                 size_t copies)
 {
     size_t bytes = (batch.len + ENVELOPE_BYTES) * copies;
     if (batch.len > TOPIC_ROUTING_EXPRESS_LARGEST || bytes > TOPIC_ROUTING_EXPRESS_BYTES ||
-        !token_bucket_take(&c->express, express_rate, t->now_us, (uint32_t)bytes,
+        !token_bucket_take(&r->express, express_rate, t->now_us, (uint32_t)bytes,
                            /* reserve_permille= */ 0))
         return false;
-    c->counts.express++;
+    r->counts.express++;
     return true;
 }
 
-static void send_lane(struct topic_routing *c, struct turn *t, const struct ulid *to,
-                      struct bytes batch)
+static void send_on_topic_lane(struct topic_routing *r, struct turn *t, const struct ulid *to,
+                               struct bytes batch)
 {
-    struct bytes uri = core_uri(c->core, to, ADDR_ROLE_BULK);
+    struct bytes uri = core_member_uri(r->core, to, ADDR_ROLE_BULK);
     if (uri.len > 0)
         post_send(t->post, t->out, uri, WIRE_TOPIC_BATCH, batch, /* correlation= */ 0);
 }
 
-static void send_express(struct topic_routing *c, struct turn *t, const struct ulid *to,
+static void send_express(struct topic_routing *r, struct turn *t, const struct ulid *to,
                          struct bytes batch)
 {
     struct buf payload = {0};
@@ -53,23 +53,23 @@ static void send_express(struct topic_routing *c, struct turn *t, const struct u
     if (ulid_equal(to, &all_peers))
         post_publish(t->post, t->out, WIRE_TOPIC_EXPRESS, buf_bytes(&payload));
     else
-        overlay_send(c->overlay, t, to, WIRE_TOPIC_EXPRESS, buf_bytes(&payload));
+        overlay_send(r->overlay, t, to, WIRE_TOPIC_EXPRESS, buf_bytes(&payload));
     buf_deinit(&payload);
 }
 
 /* Broadcasts in a full mesh. If the PUB cannot be used, or the overlay has changed since the batch was queued, sends
  * it to each live member. */
-static bool send_to_all(struct topic_routing *c, struct turn *t, struct bytes batch, bool warm)
+static bool send_to_all(struct topic_routing *r, struct turn *t, struct bytes batch, bool warm)
 {
-    size_t others = core_count_others(c->core);
-    if (!warm && overlay_is_full(c->overlay) && take_express_budget(c, t, batch, others)) {
-        send_express(c, t, &all_peers, batch);
+    size_t others = core_count_others(r->core);
+    if (!warm && overlay_has_full_view(r->overlay) && take_express_budget(r, t, batch, others)) {
+        send_express(r, t, &all_peers, batch);
         return false;
     }
-    const struct member *m = members_first(c->core->members);
-    for (; m; m = members_next(c->core->members, m)) {
-        if (core_alive(c->core, &m->id) && !ulid_equal(&m->id, &c->core->self))
-            send_lane(c, t, &m->id, batch);
+    const struct member *m = members_first(r->core->members);
+    for (; m; m = members_next(r->core->members, m)) {
+        if (core_is_alive(r->core, &m->id) && !ulid_equal(&m->id, &r->core->self))
+            send_on_topic_lane(r, t, &m->id, batch);
     }
     return true;
 }
@@ -77,14 +77,14 @@ static bool send_to_all(struct topic_routing *c, struct turn *t, struct bytes ba
 static bool send_batch(void *arg, struct turn *t, const struct ulid *to, struct bytes batch,
                        bool warm)
 {
-    struct topic_routing *c = arg;
+    struct topic_routing *r = arg;
     if (ulid_equal(to, &all_peers))
-        return send_to_all(c, t, batch, warm);
-    if (!warm && overlay_is_neighbour(c->overlay, to) && take_express_budget(c, t, batch, 1)) {
-        send_express(c, t, to, batch);
+        return send_to_all(r, t, batch, warm);
+    if (!warm && overlay_is_neighbour(r->overlay, to) && take_express_budget(r, t, batch, 1)) {
+        send_express(r, t, to, batch);
         return false;
     }
-    send_lane(c, t, to, batch);
+    send_on_topic_lane(r, t, to, batch);
     return true;
 }
 
@@ -94,25 +94,25 @@ struct topic_routing *topic_routing_new(struct core *core, struct overlay *overl
                                         struct interest *interest, topic_routing_suspect *suspect,
                                         void *arg)
 {
-    struct topic_routing *c = mem_alloc(sizeof(*c));
-    c->core = core;
-    c->overlay = overlay;
-    c->interest = interest;
-    c->suspect = suspect;
-    c->suspect_arg = arg;
-    c->batcher = topic_batching_new(send_batch, c);
-    return c;
+    struct topic_routing *r = mem_alloc(sizeof(*r));
+    r->core = core;
+    r->overlay = overlay;
+    r->interest = interest;
+    r->suspect = suspect;
+    r->suspect_arg = arg;
+    r->batcher = topic_batching_new(send_batch, r);
+    return r;
 }
 
-void topic_routing_free(struct topic_routing *c)
+void topic_routing_free(struct topic_routing *r)
 {
-    topic_batching_free(c->batcher);
-    mem_free(c);
+    topic_batching_free(r->batcher);
+    mem_free(r);
 }
 
-void topic_routing_members_changed(struct topic_routing *c, kith_time now_us)
+void topic_routing_on_members(struct topic_routing *r, kith_time now_us)
 {
-    c->settled_us = now_us + TOPIC_ROUTING_SETTLE;
+    r->settled_us = now_us + TOPIC_ROUTING_SETTLE;
 }
 
 /* ---- routes ---- */
@@ -125,26 +125,26 @@ struct peers { /* the peers with subscribers of a topic */
 
 static bool is_suspected(void *arg, const struct ulid *id)
 {
-    const struct topic_routing *c = arg;
-    return c->suspect(c->suspect_arg, id);
+    const struct topic_routing *r = arg;
+    return r->suspect(r->suspect_arg, id);
 }
 
 /* Routes to all tree neighbours except `from`, or to the PUB in a full mesh. Returns false if a broadcast is not
  * possible yet. */
-static bool route_broadcast(struct topic_routing *c, kith_time now_us, const struct ulid *from,
+static bool route_broadcast(struct topic_routing *r, kith_time now_us, const struct ulid *from,
                             uint8_t hops, struct route *ret)
 {
     struct ulid next[FANOUT_MAX];
     ret->tree = true;
     ret->hops = hops;
-    if (overlay_is_full(c->overlay)) {
-        bool own = ulid_equal(from, &c->core->self);
+    if (overlay_has_full_view(r->overlay)) {
+        bool own = ulid_equal(from, &r->core->self);
         ret->n = own ? 1 : 0;
         ret->to[0] = (struct fanout){.to = all_peers};
-        ret->copies = own ? core_count_others(c->core) : 0;
-        return now_us >= c->settled_us;
+        ret->copies = own ? core_count_others(r->core) : 0;
+        return now_us >= r->settled_us;
     }
-    size_t n = overlay_eager(c->overlay, next, FANOUT_MAX);
+    size_t n = overlay_list_eager(r->overlay, next, FANOUT_MAX);
     for (size_t i = 0; i < n; i++) {
         if (!ulid_equal(&next[i], from))
             ret->to[ret->n++] = (struct fanout){.to = next[i]};
@@ -154,73 +154,73 @@ static bool route_broadcast(struct topic_routing *c, kith_time now_us, const str
 }
 
 /* Load reports: every host with an endpoint sends each second. */
-static bool is_steady(const struct topic *words)
+static bool is_load_topic(const struct topic *words)
 {
     return words->words_n == 2 && bytes_equal_str(words->words[0], "load");
 }
 
-static void route_fanout(struct topic_routing *c, const struct peers *peers,
+static void route_fanout(struct topic_routing *r, const struct peers *peers,
                          const struct ulid *before, uint8_t hops, struct route *ret)
 {
-    const struct fanout_plan plan = {.narrow = peers->steady, .avoid = is_suspected, .arg = c};
+    const struct fanout_plan plan = {.narrow = peers->steady, .avoid = is_suspected, .arg = r};
     size_t served;
     ret->tree = false;
-    ret->n = fanout(peers->ids, peers->n, &c->core->self, before, &plan, ret->to, &served);
-    ret->out_of_hops = hops == 0 && served > fanout_direct(plan.narrow);
+    ret->n = fanout(peers->ids, peers->n, &r->core->self, before, &plan, ret->to, &served);
+    ret->out_of_hops = hops == 0 && served > fanout_direct_max(plan.narrow);
     if (ret->out_of_hops)
         ret->n = 0;
     ret->copies = ret->n;
     ret->hops = hops > 0 ? (uint8_t)(hops - 1) : 0;
 }
 
-static bool is_dense(const struct topic_routing *c, size_t peers)
+static bool is_dense(const struct topic_routing *r, size_t peers)
 {
-    size_t others = core_count_others(c->core);
+    size_t others = core_count_others(r->core);
     return peers > 0 && peers * 1000 >= others * TOPIC_ROUTING_DENSE_PERMILLE;
 }
 
-void topic_routing_route(struct topic_routing *c, kith_time now_us, struct bytes topic,
+void topic_routing_route(struct topic_routing *r, kith_time now_us, struct bytes topic,
                          const struct topic *words, uint8_t hops, struct route *ret)
 {
-    struct peers peers = {.steady = is_steady(words)};
-    peers.n = interest_peers(c->interest, topic, words, &peers.ids);
-    const struct ulid *self = &c->core->self;
+    struct peers peers = {.steady = is_load_topic(words)};
+    peers.n = interest_find_peers(r->interest, topic, words, &peers.ids);
+    const struct ulid *self = &r->core->self;
     uint8_t fanout_hops = peers.steady ? TOPIC_ROUTING_NARROW_HOPS : TOPIC_ROUTING_HOPS;
     *ret = (struct route){0};
-    if (is_dense(c, peers.n) &&
-        route_broadcast(c, now_us, self, hops ? hops : TOPIC_ROUTING_TREE_HOPS, ret))
-        c->counts.along_tree++;
+    if (is_dense(r, peers.n) &&
+        route_broadcast(r, now_us, self, hops ? hops : TOPIC_ROUTING_TREE_HOPS, ret))
+        r->counts.along_tree++;
     else
-        route_fanout(c, &peers, self, hops ? hops : fanout_hops, ret);
+        route_fanout(r, &peers, self, hops ? hops : fanout_hops, ret);
 }
 
-void topic_routing_route_next(struct topic_routing *c, struct bytes topic,
+void topic_routing_route_next(struct topic_routing *r, struct bytes topic,
                               const struct topic *words, const struct topic_item *item,
                               const struct ulid *from, struct route *ret)
 {
-    struct peers peers = {.steady = is_steady(words)};
+    struct peers peers = {.steady = is_load_topic(words)};
     *ret = (struct route){0};
     if (item->tree && item->hops > 0) {
-        route_broadcast(c, /* now_us= */ 0, from, (uint8_t)(item->hops - 1), ret);
+        route_broadcast(r, /* now_us= */ 0, from, (uint8_t)(item->hops - 1), ret);
     } else if (item->tree) {
         ret->out_of_hops = true;
     } else if (!ulid_is_zero(&item->before)) {
-        peers.n = interest_peers(c->interest, topic, words, &peers.ids);
-        route_fanout(c, &peers, &item->before, item->hops, ret);
+        peers.n = interest_find_peers(r->interest, topic, words, &peers.ids);
+        route_fanout(r, &peers, &item->before, item->hops, ret);
     }
 }
 
-void topic_routing_send(struct topic_routing *c, struct turn *t, const struct route *route,
+void topic_routing_send(struct topic_routing *r, struct turn *t, const struct route *route,
                         struct bytes message, bool urgent)
 {
     for (size_t i = 0; i < route->n; i++) {
         const struct fanout *f = &route->to[i];
-        bool serves = route->tree || !ulid_is_zero(&f->before);
+        bool forwards = route->tree || !ulid_is_zero(&f->before);
         struct topic_item item = {.message = message,
-                                  .hops = serves ? route->hops : 0,
+                                  .hops = forwards ? route->hops : 0,
                                   .before = f->before,
                                   .tree = route->tree};
-        topic_batching_add(c->batcher, t, &f->to, &item, urgent);
+        topic_batching_add(r->batcher, t, &f->to, &item, urgent);
     }
 }
 
@@ -243,22 +243,22 @@ int topic_routing_decode(struct topic_batch *ret, const struct incoming *in, str
     }
 }
 
-void topic_routing_flush(struct topic_routing *c, struct turn *t)
+void topic_routing_flush(struct topic_routing *r, struct turn *t)
 {
-    topic_batching_flush(c->batcher, t);
+    topic_batching_flush(r->batcher, t);
 }
 
-kith_time topic_routing_deadline(const struct topic_routing *c)
+kith_time topic_routing_deadline(const struct topic_routing *r)
 {
-    return topic_batching_deadline(c->batcher);
+    return topic_batching_deadline(r->batcher);
 }
 
-const struct topic_routing_counts *topic_routing_counts(const struct topic_routing *c)
+const struct topic_routing_counts *topic_routing_counts(const struct topic_routing *r)
 {
-    return &c->counts;
+    return &r->counts;
 }
 
-const struct topic_batching_counts *topic_routing_batch_counts(const struct topic_routing *c)
+const struct topic_batching_counts *topic_routing_batch_counts(const struct topic_routing *r)
 {
-    return topic_batching_get_counts(c->batcher);
+    return topic_batching_get_counts(r->batcher);
 }

@@ -42,7 +42,7 @@ typedef bool topic_routing_suspect(void *arg, const struct ulid *id);
 struct topic_routing *topic_routing_new(struct core *core, struct overlay *overlay,
                                         struct interest *interest, topic_routing_suspect *suspect,
                                         void *arg);
-void topic_routing_free(struct topic_routing *c);
+void topic_routing_free(struct topic_routing *r);
 
 struct route { /* the next hops of a message */
     struct fanout to[FANOUT_MAX];
@@ -54,15 +54,15 @@ struct route { /* the next hops of a message */
 };
 
 /* Routes a locally published message. `hops` is the hop limit, or 0 for the default. `words` is the parsed `topic`. */
-void topic_routing_route(struct topic_routing *c, kith_time now_us, struct bytes topic,
+void topic_routing_route(struct topic_routing *r, kith_time now_us, struct bytes topic,
                          const struct topic *words, uint8_t hops, struct route *ret);
 /* Routes a message received from the peer `from`. */
-void topic_routing_route_next(struct topic_routing *c, struct bytes topic,
+void topic_routing_route_next(struct topic_routing *r, struct bytes topic,
                               const struct topic *words, const struct topic_item *item,
                               const struct ulid *from, struct route *ret);
 
 /* Queues a message. An `urgent` one is not delayed for batching. */
-void topic_routing_send(struct topic_routing *c, struct turn *t, const struct route *route,
+void topic_routing_send(struct topic_routing *r, struct turn *t, const struct route *route,
                         struct bytes message, bool urgent);
 
 /* topic_routing_decode() decodes a topic_batch or topic_express into `mem`. It returns 0, TOPIC_ROUTING_OTHER for
@@ -72,16 +72,16 @@ int topic_routing_decode(struct topic_batch *ret, const struct incoming *in, str
                          struct wire_error *err);
 
 /* Call it when a member has died, left or returned. */
-void topic_routing_members_changed(struct topic_routing *c, kith_time now_us);
+void topic_routing_on_members(struct topic_routing *r, kith_time now_us);
 
 /* Sends the batches that are due. Call it at the end of each step, and at the deadline. */
-void topic_routing_flush(struct topic_routing *c, struct turn *t);
-kith_time topic_routing_deadline(const struct topic_routing *c);
+void topic_routing_flush(struct topic_routing *r, struct turn *t);
+kith_time topic_routing_deadline(const struct topic_routing *r);
 
 struct topic_routing_counts {
     uint64_t express, along_tree; /* express frames; publish requests that were broadcast */
 };
-const struct topic_routing_counts *topic_routing_counts(const struct topic_routing *c);
-const struct topic_batching_counts *topic_routing_batch_counts(const struct topic_routing *c);
+const struct topic_routing_counts *topic_routing_counts(const struct topic_routing *r);
+const struct topic_batching_counts *topic_routing_batch_counts(const struct topic_routing *r);
 
 #endif

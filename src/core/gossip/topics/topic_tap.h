@@ -17,13 +17,13 @@ struct topic_tap {                             /* valid and empty when zeroed */
     uint32_t messages_n;
 };
 
-void topic_tap_deinit(struct topic_tap *e);
+void topic_tap_deinit(struct topic_tap *tap);
 /* Replaces the patterns. Returns false if they are unchanged. */
-bool topic_tap_set_patterns(struct topic_tap *e, const struct bytes *patterns, size_t n);
+bool topic_tap_set_patterns(struct topic_tap *tap, const struct bytes *patterns, size_t n);
 /* Copies the message if it matches and comes from this cluster (`abroad` is false). Returns false if it was dropped
  * because the tap is full. */
-bool topic_tap_offer(struct topic_tap *e, const struct topic_message *message,
+bool topic_tap_offer(struct topic_tap *tap, const struct topic_message *message,
                      const struct topic *topic);
-void topic_tap_clear(struct topic_tap *e);
+void topic_tap_clear(struct topic_tap *tap);
 
 #endif

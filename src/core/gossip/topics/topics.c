@@ -91,7 +91,7 @@ static void advertise_patterns(struct topics *tp, struct turn *t)
 {
     struct arena mem = {0};
     const struct bytes *client_patterns;
-    size_t n = listeners_patterns(tp->listeners, &mem, &client_patterns);
+    size_t n = listeners_list_patterns(tp->listeners, &mem, &client_patterns);
     struct bytes *all = arena_array(&mem, n + tp->patterns_n + tp->tap.texts_n, sizeof(*all));
     for (size_t i = 0; i < n; i++)
         all[i] = client_patterns[i];
@@ -113,10 +113,10 @@ void topics_apply_row(struct topics *tp, const struct row *row)
     interest_apply_row(tp->interest, row);
 }
 
-void topics_members_changed(struct topics *tp, kith_time now_us)
+void topics_on_members_changed(struct topics *tp, kith_time now_us)
 {
-    interest_members_changed(tp->interest);
-    topic_routing_members_changed(tp->topic_routing, now_us);
+    interest_on_members_changed(tp->interest);
+    topic_routing_on_members(tp->topic_routing, now_us);
 }
 
 void topics_set_own_patterns(struct topics *tp, struct turn *t, const struct bytes *patterns,
@@ -140,7 +140,7 @@ void topics_set_tap(struct topics *tp, struct turn *t, const struct bytes *patte
         advertise_patterns(tp, t);
 }
 
-uint32_t topics_tapped(const struct topics *tp, const struct topic_message **ret)
+uint32_t topics_read_tap(const struct topics *tp, const struct topic_message **ret)
 {
     *ret = tp->tap.messages;
     return tp->tap.messages_n;
@@ -151,18 +151,18 @@ void topics_clear_tap(struct topics *tp)
     topic_tap_clear(&tp->tap);
 }
 
-static void buffer_load_report(struct topics *tp, const struct transit *p)
+static void buffer_load_report(struct topics *tp, const struct transit *tr)
 {
-    if (p->topic.words_n != 2 || !bytes_equal_str(p->topic.words[0], "load"))
+    if (tr->topic.words_n != 2 || !bytes_equal_str(tr->topic.words[0], "load"))
         return;
     if (tp->inbox_n == TOPICS_INBOX) {
         tp->counts.inbox_dropped++;
         return;
     }
     tp->inbox[tp->inbox_n++] =
-        (struct topics_load_report){.origin = p->message.origin,
-                                    .topic = arena_bytes(&tp->inbox_mem, p->message.topic),
-                                    .payload = arena_bytes(&tp->inbox_mem, p->message.payload)};
+        (struct topics_load_report){.origin = tr->message.origin,
+                                    .topic = arena_bytes(&tp->inbox_mem, tr->message.topic),
+                                    .payload = arena_bytes(&tp->inbox_mem, tr->message.payload)};
 }
 
 bool topics_next_load_report(struct topics *tp, struct topics_load_report *ret)
@@ -181,22 +181,22 @@ bool topics_has_subscribers(struct topics *tp, struct bytes topic)
     struct topic words;
     const struct ulid *peers;
     return topic_split(&words, topic) == 0 &&
-           (listeners_matching(tp->listeners, &words) > 0 ||
-            interest_peers(tp->interest, topic, &words, &peers) > 0);
+           (listeners_count_matching(tp->listeners, &words) > 0 ||
+            interest_find_peers(tp->interest, topic, &words, &peers) > 0);
 }
 
 /* ---- local delivery ---- */
 
-static void deliver_locally(struct topics *tp, struct turn *t, const struct transit *p)
+static void deliver_locally(struct topics *tp, struct turn *t, const struct transit *tr)
 {
-    const struct topic_message *m = &p->message;
+    const struct topic_message *m = &tr->message;
     int64_t latency_us = t->wall_us - m->stamp_us;
     struct ulid_text text;
     struct topic_delivery delivery = {
         .topic = m->topic,
         .payload = m->payload,
         .origin = m->origin,
-        .origin_name = core_name(tp->core, &m->origin, &text),
+        .origin_name = core_member_name(tp->core, &m->origin, &text),
         .seq = m->seq,
         .priority = m->priority,
         .stamp_ms = m->stamp_us / KITH_MS,
@@ -204,34 +204,34 @@ static void deliver_locally(struct topics *tp, struct turn *t, const struct tran
         .bus = m->bus,
         .trace = m->trace,
     };
-    uint32_t n = listeners_offer(tp->listeners, &p->topic, &delivery);
-    buffer_load_report(tp, p);
-    tp->counts.inbox_dropped += !topic_tap_offer(&tp->tap, m, &p->topic);
-    p->meter->delivered += n;
+    uint32_t n = listeners_offer(tp->listeners, &tr->topic, &delivery);
+    buffer_load_report(tp, tr);
+    tp->counts.inbox_dropped += !topic_tap_offer(&tp->tap, m, &tr->topic);
+    tr->meter->delivered += n;
     tp->counts.delivered += n;
 }
 
 /* ---- forwarding ---- */
 
-static void send_along_route(struct topics *tp, struct turn *t, const struct transit *p,
+static void send_along_route(struct topics *tp, struct turn *t, const struct transit *tr,
                              const struct route *route)
 {
-    topic_routing_send(tp->topic_routing, t, route, p->encoded,
-                       p->message.priority == TOPIC_PRIORITY_HIGH);
+    topic_routing_send(tp->topic_routing, t, route, tr->encoded,
+                       tr->message.priority == TOPIC_PRIORITY_HIGH);
 }
 
-static void forward_message(struct topics *tp, struct turn *t, const struct transit *p,
+static void forward_message(struct topics *tp, struct turn *t, const struct transit *tr,
                             const struct topic_item *item, const struct ulid *from)
 {
-    uint32_t cost = storm_cost(p->message.topic, p->message.payload);
+    uint32_t cost = storm_cost(tr->message.topic, tr->message.payload);
     struct route route;
-    topic_routing_route_next(tp->topic_routing, p->message.topic, &p->topic, item, from, &route);
+    topic_routing_route_next(tp->topic_routing, tr->message.topic, &tr->topic, item, from, &route);
     tp->counts.hops_ended += route.out_of_hops;
-    if (!storm_forward(&tp->storm, t->now_us, cost, route.copies)) {
+    if (!storm_charge_forward(&tp->storm, t->now_us, cost, route.copies)) {
         tp->counts.not_passed_on++;
         return;
     }
-    send_along_route(tp, t, p, &route);
+    send_along_route(tp, t, tr, &route);
     tp->counts.passed_on += route.copies;
 }
 
@@ -240,26 +240,26 @@ static void flush_queues(struct topics *tp, struct turn *t)
 {
     topic_routing_flush(tp->topic_routing, t);
     listeners_flush(tp->listeners, t);
-    if (listeners_changed(tp->listeners))
+    if (listeners_take_changed(tp->listeners))
         advertise_patterns(tp, t);
 }
 
 /* ---- publishing ---- */
 
 /* Assigns the sequence number, and delivers and sends the message. Returns false if it exceeds a rate limit. */
-static bool publish_one(struct topics *tp, struct turn *t, struct transit *p,
+static bool publish_one(struct topics *tp, struct turn *t, struct transit *tr,
                         const struct route *route)
 {
     struct buf encoded = {0};
-    uint32_t cost = storm_cost(p->message.topic, p->message.payload);
-    if (!storm_publish(&tp->storm, t->now_us, p->message.priority, cost, route->copies))
+    uint32_t cost = storm_cost(tr->message.topic, tr->message.payload);
+    if (!storm_charge_publish(&tp->storm, t->now_us, tr->message.priority, cost, route->copies))
         return false;
-    p->message.seq = ++tp->seq;
-    deliver_locally(tp, t, p);
+    tr->message.seq = ++tp->seq;
+    deliver_locally(tp, t, tr);
     if (route->n > 0) {
-        topic_message_encode(&encoded, &p->message);
-        p->encoded = buf_bytes(&encoded);
-        send_along_route(tp, t, p, route);
+        topic_message_encode(&encoded, &tr->message);
+        tr->encoded = buf_bytes(&encoded);
+        send_along_route(tp, t, tr, route);
         buf_deinit(&encoded);
     }
     return true;
@@ -270,29 +270,29 @@ struct topics_sent topics_publish(struct topics *tp, struct turn *t, const struc
     struct topics_sent sent = {0};
     const struct ulid *peers;
     struct route route;
-    struct transit p = {.message = {.origin = tp->core->self,
-                                    .boot = tp->core->boot,
-                                    .topic = publish->topic,
-                                    .priority = publish->priority,
-                                    .bus = publish->bus,
-                                    .trace = publish->trace,
-                                    .stamp_us = t->wall_us}};
-    if (topic_split(&p.topic, publish->topic) != 0)
+    struct transit tr = {.message = {.origin = tp->core->self,
+                                     .boot = tp->core->boot,
+                                     .topic = publish->topic,
+                                     .priority = publish->priority,
+                                     .bus = publish->bus,
+                                     .trace = publish->trace,
+                                     .stamp_us = t->wall_us}};
+    if (topic_split(&tr.topic, publish->topic) != 0)
         return sent;
-    p.meter = meter_get(tp->meter, publish->topic);
-    topic_routing_route(tp->topic_routing, t->now_us, publish->topic, &p.topic, publish->hops,
+    tr.meter = meter_get(tp->meter, publish->topic);
+    topic_routing_route(tp->topic_routing, t->now_us, publish->topic, &tr.topic, publish->hops,
                         &route);
     for (uint32_t i = 0; i < publish->payloads_n; i++) {
-        p.message.payload = publish->payloads[i];
-        if (publish_one(tp, t, &p, &route))
+        tr.message.payload = publish->payloads[i];
+        if (publish_one(tp, t, &tr, &route))
             sent.accepted++;
         else
             sent.dropped++;
     }
-    sent.peers = (uint32_t)interest_peers(tp->interest, publish->topic, &p.topic, &peers);
-    sent.local = listeners_matching(tp->listeners, &p.topic);
-    p.meter->published += sent.accepted;
-    p.meter->dropped += sent.dropped;
+    sent.peers = (uint32_t)interest_find_peers(tp->interest, publish->topic, &tr.topic, &peers);
+    sent.local = listeners_count_matching(tp->listeners, &tr.topic);
+    tr.meter->published += sent.accepted;
+    tr.meter->dropped += sent.dropped;
     tp->counts.published += sent.accepted;
     tp->counts.dropped_at_origin += sent.dropped;
     flush_queues(tp, t);
@@ -309,31 +309,31 @@ static void refuse_payload(struct topics *tp, struct turn *t, const struct incom
 }
 
 /* `abroad` marks a message from another cluster, whose topic has the form TOPIC@CLUSTER. */
-static int parse_topic(struct transit *p)
+static int parse_topic(struct transit *tr)
 {
-    return p->message.abroad ? topic_split_remote(&p->topic, p->message.topic)
-                             : topic_split(&p->topic, p->message.topic);
+    return tr->message.abroad ? topic_split_remote(&tr->topic, tr->message.topic)
+                              : topic_split(&tr->topic, tr->message.topic);
 }
 
 static void handle_message(struct topics *tp, struct turn *t, const struct incoming *in,
-                           const struct topic_item *item, struct transit *p)
+                           const struct topic_item *item, struct transit *tr)
 {
-    const struct topic_message *m = &p->message;
+    const struct topic_message *m = &tr->message;
     if (ulid_equal(&m->origin, &tp->core->self))
         return;
     switch (seen_record(tp->seen, &m->origin, &m->boot, m->seq, storm_receive_rate, t->now_us)) {
     case SEEN_NEW:
-        p->meter = meter_get(tp->meter, m->topic);
-        p->meter->received++;
-        meter_add_latency(p->meter, t->wall_us - m->stamp_us);
+        tr->meter = meter_get(tp->meter, m->topic);
+        tr->meter->received++;
+        meter_add_latency(tr->meter, t->wall_us - m->stamp_us);
         tp->counts.received++;
-        deliver_locally(tp, t, p);
-        forward_message(tp, t, p, item, &in->who.id);
+        deliver_locally(tp, t, tr);
+        forward_message(tp, t, tr, item, &in->who.id);
         break;
     case SEEN_DUPLICATE: /* this copy took another path, and may carry another range to serve */
         tp->counts.received_again++;
         if (!item->tree)
-            forward_message(tp, t, p, item, &in->who.id);
+            forward_message(tp, t, tr, item, &in->who.id);
         break;
     case SEEN_STALE:
         tp->counts.received_stale++;
@@ -348,29 +348,29 @@ void topics_import(struct topics *tp, struct turn *t, const struct topic_message
                    struct bytes cluster)
 {
     struct arena mem = {0};
-    struct transit p = {.message = *message};
-    struct topic_message *m = &p.message;
+    struct transit tr = {.message = *message};
+    struct topic_message *m = &tr.message;
     struct buf encoded = {0};
     struct route route;
 
     m->topic = bytes_str(
         arena_printf(&mem, BYTES_FMT "@" BYTES_FMT, BYTES_ARG(m->topic), BYTES_ARG(cluster)));
     m->abroad = true;
-    if (m->topic.len <= TOPIC_MAX_BYTES && !parse_topic(&p) &&
+    if (m->topic.len <= TOPIC_MAX_BYTES && !parse_topic(&tr) &&
         seen_record(tp->seen, &m->origin, &m->boot, m->seq, storm_receive_rate, t->now_us) ==
             SEEN_NEW) {
         uint32_t cost = storm_cost(m->topic, m->payload);
 
-        p.meter = meter_get(tp->meter, m->topic);
-        p.meter->received++;
+        tr.meter = meter_get(tp->meter, m->topic);
+        tr.meter->received++;
         tp->counts.received++;
-        deliver_locally(tp, t, &p);
-        topic_routing_route(tp->topic_routing, t->now_us, m->topic, &p.topic, /* hops= */ 0,
+        deliver_locally(tp, t, &tr);
+        topic_routing_route(tp->topic_routing, t->now_us, m->topic, &tr.topic, /* hops= */ 0,
                             &route);
         topic_message_encode(&encoded, m);
-        p.encoded = buf_bytes(&encoded);
-        if (route.n && storm_forward(&tp->storm, t->now_us, cost, route.copies))
-            send_along_route(tp, t, &p, &route);
+        tr.encoded = buf_bytes(&encoded);
+        if (route.n && storm_charge_forward(&tp->storm, t->now_us, cost, route.copies))
+            send_along_route(tp, t, &tr, &route);
         buf_deinit(&encoded);
     }
     arena_deinit(&mem);
@@ -382,20 +382,20 @@ bool topics_receive(struct topics *tp, struct turn *t, const struct incoming *in
     struct topic_batch batch;
     struct arena mem = {0};
     struct wire_error err;
-    int opened = topic_routing_decode(&batch, in, &mem, &err);
-    if (opened == TOPIC_ROUTING_OTHER)
+    int result = topic_routing_decode(&batch, in, &mem, &err);
+    if (result == TOPIC_ROUTING_OTHER)
         return false;
-    if (opened != 0)
+    if (result != 0)
         refuse_payload(tp, t, in, &err);
     for (uint32_t i = 0; i < batch.items_n; i++) {
-        struct transit p = {.encoded = batch.items[i].message};
-        int bad = topic_message_decode(&p.message, p.encoded, &mem, &err);
-        if (bad == 0 && parse_topic(&p) != 0) {
+        struct transit tr = {.encoded = batch.items[i].message};
+        int bad = topic_message_decode(&tr.message, tr.encoded, &mem, &err);
+        if (bad == 0 && parse_topic(&tr) != 0) {
             err = (struct wire_error){"topic_message.topic", "is invalid"};
             bad = WIRE_BAD;
         }
         if (bad == 0)
-            handle_message(tp, t, in, &batch.items[i], &p);
+            handle_message(tp, t, in, &batch.items[i], &tr);
         else
             refuse_payload(tp, t, in, &err);
     }
@@ -418,7 +418,7 @@ static void handle_publish(struct topics *tp, struct turn *t, const struct incom
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else if ((bad = topic_split(&topic, publish.topic)) != 0) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "invalid topic: %s", pattern_strerror(bad));
-    } else if (!tp->core->member) {
+    } else if (!tp->core->is_member) {
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined its cluster yet");
     } else {
         if (ulid_is_zero(&publish.trace))
@@ -434,11 +434,11 @@ static void handle_publish(struct topics *tp, struct turn *t, const struct incom
     arena_deinit(&mem);
 }
 
-bool topics_request(struct topics *tp, struct turn *t, const struct incoming *in)
+bool topics_on_request(struct topics *tp, struct turn *t, const struct incoming *in)
 {
     if (in->envelope->kind == WIRE_PUBLISH)
         handle_publish(tp, t, in);
-    else if (!listeners_request(tp->listeners, t, in))
+    else if (!listeners_on_request(tp->listeners, t, in))
         return false;
     flush_queues(tp, t);
     return true;
@@ -446,11 +446,11 @@ bool topics_request(struct topics *tp, struct turn *t, const struct incoming *in
 
 /* ---- time ---- */
 
-void topics_time(struct topics *tp, struct turn *t)
+void topics_on_time(struct topics *tp, struct turn *t)
 {
-    listeners_time(tp->listeners, t);
+    listeners_on_time(tp->listeners, t);
     flush_queues(tp, t);
-    interest_time(tp->interest, t);
+    interest_on_time(tp->interest, t);
 }
 
 kith_time topics_deadline(const struct topics *tp)
@@ -467,9 +467,9 @@ static void add_counter(struct info *ret, struct counter *counters, struct arena
         .name = bytes_str(arena_printf(mem, "topic.%s", name)), .value = (int64_t)value};
 }
 
-void topics_info(const struct topics *tp, struct info *ret, struct arena *mem)
+void topics_add_counters(const struct topics *tp, struct info *ret, struct arena *mem)
 {
-    const struct topic_batching_counts *p = topic_routing_batch_counts(tp->topic_routing);
+    const struct topic_batching_counts *batching = topic_routing_batch_counts(tp->topic_routing);
     const struct topic_routing_counts *c = topic_routing_counts(tp->topic_routing);
     size_t fields = sizeof(tp->counts) / sizeof(uint64_t) + 9;
     struct counter *counters = arena_array(mem, ret->counters_n + fields, sizeof(*counters));
@@ -480,13 +480,13 @@ void topics_info(const struct topics *tp, struct info *ret, struct arena *mem)
 #undef TOPICS_COUNT_ADD
     add_counter(ret, counters, mem, "subscriptions", listeners_total(tp->listeners));
     add_counter(ret, counters, mem, "dropped_for_slow_clients", listeners_dropped(tp->listeners));
-    add_counter(ret, counters, mem, "frames_sent", p->frames);
+    add_counter(ret, counters, mem, "frames_sent", batching->frames);
     add_counter(ret, counters, mem, "frames_by_express", c->express);
     add_counter(ret, counters, mem, "requests_along_tree", c->along_tree);
-    add_counter(ret, counters, mem, "messages_sent", p->messages);
-    add_counter(ret, counters, mem, "bytes_sent", p->bytes);
-    add_counter(ret, counters, mem, "frames_packed", p->packed);
-    add_counter(ret, counters, mem, "bytes_saved", p->saved_bytes);
+    add_counter(ret, counters, mem, "messages_sent", batching->messages);
+    add_counter(ret, counters, mem, "bytes_sent", batching->bytes);
+    add_counter(ret, counters, mem, "frames_packed", batching->packed);
+    add_counter(ret, counters, mem, "bytes_saved", batching->saved_bytes);
     ret->counters = counters;
     ret->topics_n = meter_read(tp->meter, mem, &ret->topics);
 }

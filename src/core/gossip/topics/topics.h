@@ -24,13 +24,13 @@ void topics_free(struct topics *tp);
 void topics_start(struct topics *tp, struct turn *t);
 void topics_apply_row(struct topics *tp, const struct row *row); /* for rows of table `interest` */
 /* Call it when a member's row or liveness has changed. */
-void topics_members_changed(struct topics *tp, kith_time now_us);
+void topics_on_members_changed(struct topics *tp, kith_time now_us);
 
 /* Handles topic_batch and topic_express. Returns false for other message kinds. */
 bool topics_receive(struct topics *tp, struct turn *t, const struct incoming *in);
 /* Handles the client requests publish, subscribe, taken (an acknowledgement) and unsubscribe. Returns false for
  * other message kinds. */
-bool topics_request(struct topics *tp, struct turn *t, const struct incoming *in);
+bool topics_on_request(struct topics *tp, struct turn *t, const struct incoming *in);
 
 struct topics_sent {
     uint32_t accepted, dropped, peers, local; /* as in message `published` */
@@ -53,7 +53,7 @@ bool topics_next_load_report(struct topics *tp, struct topics_load_report *ret);
 /* The tap (topic_tap.h) captures this cluster's messages for other clusters. These functions set its patterns,
  * borrow its messages, and clear them. */
 void topics_set_tap(struct topics *tp, struct turn *t, const struct bytes *patterns, size_t n);
-uint32_t topics_tapped(const struct topics *tp, const struct topic_message **ret);
+uint32_t topics_read_tap(const struct topics *tp, const struct topic_message **ret);
 void topics_clear_tap(struct topics *tp);
 /* Delivers a message from another cluster to this cluster's subscribers of TOPIC@CLUSTER. It keeps its original id,
  * so duplicates are harmless. */
@@ -62,10 +62,10 @@ void topics_import(struct topics *tp, struct turn *t, const struct topic_message
 /* Whether the topic has a subscriber here or at any live peer. */
 bool topics_has_subscribers(struct topics *tp, struct bytes topic);
 
-void topics_time(struct topics *tp, struct turn *t);
+void topics_on_time(struct topics *tp, struct turn *t);
 kith_time topics_deadline(const struct topics *tp);
 
 /* Adds the "topic.*" counters and the per-topic metrics to `ret`. */
-void topics_info(const struct topics *tp, struct info *ret, struct arena *mem);
+void topics_add_counters(const struct topics *tp, struct info *ret, struct arena *mem);
 
 #endif

@@ -92,7 +92,7 @@ static const struct check_spec *read_optional_check(struct schema_context *c,
     struct check_spec *check = arena_alloc(c->mem, sizeof(*check));
 
     *check = defaults;
-    schema.what = key->name;
+    schema.noun = key->name;
     schema.prefix = arena_printf(c->mem, "%s.", key->name);
     schema_read(c, &schema, node, check);
     return check;

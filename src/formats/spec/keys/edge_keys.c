@@ -17,7 +17,7 @@ static const struct yaml_node *find_policy(const struct yaml_node *needs,
     return item->kind == YAML_MAP && item->count == 1 ? item->items : NULL;
 }
 
-struct yaml_node edge_keys_name(const struct yaml_node *needs, const struct yaml_node *item)
+struct yaml_node edge_keys_get_name(const struct yaml_node *needs, const struct yaml_node *item)
 {
     const struct yaml_node *policy = find_policy(needs, item);
 
@@ -36,7 +36,7 @@ static void read_names(struct schema_context *c, const struct schema_key *key,
     uint32_t n = 0;
 
     for (const struct yaml_node *item = node->items; item; item = item->next, n++) {
-        names[n] = edge_keys_name(node, item);
+        names[n] = edge_keys_get_name(node, item);
         names[n].next = item->next ? &names[n + 1] : NULL;
     }
     list.kind = node->kind == YAML_MAP ? YAML_LIST : node->kind;

@@ -17,7 +17,7 @@ void edge_keys_read_wants(struct schema_context *c, const struct schema_key *key
                           const struct yaml_node *node, void *field);
 
 /* Returns the service name of an item of `needs`, as a text node with its position. */
-struct yaml_node edge_keys_name(const struct yaml_node *needs, const struct yaml_node *item);
+struct yaml_node edge_keys_get_name(const struct yaml_node *needs, const struct yaml_node *item);
 
 void edge_keys_write_needs(struct buf *out, const struct service_spec *spec);
 

@@ -52,7 +52,7 @@ static void read_reload(struct schema_context *c, const struct schema_key *key,
     } else if (node->kind == YAML_MAP) {
         schema_read(c, &command_schema, node, &file->command);
     } else if (schema_expect(c, key, node, YAML_TEXT)) {
-        uint8_t number = signals_number(node->text);
+        uint8_t number = signals_parse(node->text);
 
         if (number == SIGHUP || number == SIGUSR1 || number == SIGUSR2)
             file->signal = number;
@@ -101,7 +101,7 @@ void file_keys_read(struct schema_context *c, const struct schema_key *key,
     spec->files_n = count;
 }
 
-bool file_keys_have_data(const struct service_spec *spec)
+bool file_keys_uses_data_dir(const struct service_spec *spec)
 {
     for (uint32_t i = 0; i < spec->files_n; i++) {
         struct variable v = {0};
@@ -133,7 +133,7 @@ static void check_path(struct schema_context *c, const struct service_spec *spec
          absolute = item->key.len && item->key.data[0] == '/';
     struct bytes relative = bytes_of(item->key.data + absolute, item->key.len - absolute);
 
-    if (!relpath_ok(relative) || item->key.len > FILE_SPEC_PATH_MAX)
+    if (!relpath_is_valid(relative) || item->key.len > FILE_SPEC_PATH_MAX)
         spec_error(c->errors, item->key_at,
                    "files: a path cannot contain //, . or ..; write %sconf/app.conf",
                    in_container ? "/" : "");
@@ -161,7 +161,7 @@ void file_keys_check(struct schema_context *c, const struct service_spec *spec,
         return;
     for (const struct yaml_node *item = files->items; item; item = item->next)
         check_path(c, spec, item);
-    if (spec->container.image.len && file_keys_have_data(spec))
+    if (spec->container.image.len && file_keys_uses_data_dir(spec))
         spec_error(c->errors, files->at,
                    "files: ${data} is not available in a container: write volumes: [{data: "
                    "/var/lib/x}], and use that path here");

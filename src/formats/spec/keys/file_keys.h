@@ -21,7 +21,7 @@ void file_keys_read(struct schema_context *c, const struct schema_key *key,
 void file_keys_check(struct schema_context *c, const struct service_spec *spec,
                      const struct yaml_node *document);
 /* True if the text of any file uses ${data}. */
-bool file_keys_have_data(const struct service_spec *spec);
+bool file_keys_uses_data_dir(const struct service_spec *spec);
 
 extern const struct schema file_keys_schema;
 

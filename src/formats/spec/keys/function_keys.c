@@ -48,7 +48,7 @@ static void read_schema(struct schema_context *c, const struct schema_key *key,
 {
     struct buf text = {0}, why = {0};
 
-    yaml_json(&text, node);
+    yaml_json_write(&text, node);
     if (text.len > key->max)
         schema_refuse(c, key, node->at, "is larger than %u KiB", (unsigned)key->max / 1024);
     else if (!schema_text_ok(buf_bytes(&text), &why))
@@ -74,7 +74,7 @@ const struct schema function_schema = {"a function", "functions.", keys, SCHEMA_
 
 static bool is_function_name(struct bytes name)
 {
-    return subject_ok(name) && memchr(name.data, '.', name.len) &&
+    return subject_is_valid(name) && memchr(name.data, '.', name.len) &&
            !memchr(name.data, '*', name.len) && !memchr(name.data, '>', name.len) &&
            name.len <= FUNCTION_SPEC_NAME_MAX;
 }
@@ -180,8 +180,8 @@ static void add_bus_dependency(struct service_spec *spec, struct arena *mem)
     spec->needs = needs;
 }
 
-void functions_check(struct schema_context *c, struct service_spec *spec,
-                     const struct yaml_node *document)
+void functions_finalize(struct schema_context *c, struct service_spec *spec,
+                        const struct yaml_node *document)
 {
     const struct yaml_node *run = yaml_get(document, "run");
     const struct yaml_node *program =

@@ -20,8 +20,8 @@ void functions_read(struct schema_context *c, const struct schema_key *key,
                     const struct yaml_node *node, void *field);
 /* Call after all keys are read. Validates `run.function`, wraps its program in `kith-bus functions serve`, and adds
  * the files and the dependency for reaching the message bus. */
-void functions_check(struct schema_context *c, struct service_spec *spec,
-                     const struct yaml_node *document);
+void functions_finalize(struct schema_context *c, struct service_spec *spec,
+                        const struct yaml_node *document);
 
 void functions_write(struct buf *out, const struct service_spec *s);
 /* Returns the index in argv of the program of `run: {function: ...}`, or 0 for other services. */

@@ -41,7 +41,7 @@ static void read_every(struct schema_context *c, const struct schema_key *key,
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
     set_kind(c, key, node, job, JOB_KIND_EVERY);
-    if (units_duration_us(node->text, &us) || us < KITH_SEC || us / KITH_MS > YEAR_MS)
+    if (units_parse_duration_us(node->text, &us) || us < KITH_SEC || us / KITH_MS > YEAR_MS)
         schema_refuse(c, key, node->at, "must be a duration from 1s to a year");
     else
         job->every_ms = (uint64_t)(us / KITH_MS);
@@ -92,7 +92,7 @@ static void read_timeout(struct schema_context *c, const struct schema_key *key,
 
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
-    if (units_duration_us(node->text, &us) || us < KITH_SEC || us / KITH_MS > YEAR_MS)
+    if (units_parse_duration_us(node->text, &us) || us < KITH_SEC || us / KITH_MS > YEAR_MS)
         schema_refuse(c, key, node->at, "must be a duration from 1s to a year");
     else
         ((struct job_spec *)field)->timeout_ms = (uint64_t)(us / KITH_MS);

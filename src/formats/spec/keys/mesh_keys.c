@@ -85,7 +85,7 @@ static void read_status(struct schema_context *c, const struct schema_key *key,
 
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
-    if (units_integer(node->text, &status) || status < CONFIG_RULES_STATUS_MIN ||
+    if (units_parse_uint(node->text, &status) || status < CONFIG_RULES_STATUS_MIN ||
         status > CONFIG_RULES_STATUS_MAX)
         schema_refuse(c, key, node->at, "must be an HTTP status from 200 to 599");
     else
@@ -139,7 +139,7 @@ void mesh_read_traffic(struct schema_context *c, const struct schema_key *key,
         struct mesh_share *share = &shares[m->traffic_n++];
 
         share->tag = item->key;
-        if (item->kind != YAML_TEXT || units_percent_ppm(item->text, &share->ppm) ||
+        if (item->kind != YAML_TEXT || units_parse_percent(item->text, &share->ppm) ||
             item->key.len > MESH_SHARE_TAG_MAX || !item->key.len)
             schema_refuse(c, key, item->at, "must be a percentage of the requests, up to 100 %%");
         total_ppm += share->ppm;
@@ -234,7 +234,7 @@ static void check_access(struct schema_context *c, struct mesh_spec *m,
 
     if (m->kind != MESH_KIND_HTTP)
         spec_error(c->errors, ingress->at, "ingress: requires mesh: http");
-    else if (!config_rules_ingress(m, &why))
+    else if (!config_rules_check_ingress(m, &why))
         spec_error(c->errors, ingress->at, "%s", buf_cstr(&why));
     else if (!config_rules_is_path(m->path))
         spec_error(

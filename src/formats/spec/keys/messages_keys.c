@@ -21,7 +21,7 @@ static void check_subjects(struct schema_context *c, const struct yaml_node *map
     const struct yaml_node *list = yaml_get(map, name);
 
     for (const struct yaml_node *item = list ? list->items : NULL; item; item = item->next) {
-        if (!subject_ok(item->text))
+        if (!subject_is_valid(item->text))
             spec_error(c->errors, item->at,
                        "messages.%s: " BYTES_FMT " is not a valid subject: write words separated "
                        "by dots, such as orders.new or orders.>",

@@ -44,26 +44,27 @@ static void read_list(struct schema_context *c, const struct schema_key *key,
 static void read_export_targets(struct schema_context *c, const struct schema_key *key,
                                 const struct yaml_node *node, void *field)
 {
-    struct abroad_spec *a = field;
+    struct abroad_spec *peering = field;
 
-    read_list(c, key, node, ABROAD_SPEC_TO_MAX_ITEMS, &a->to, &a->to_n);
+    read_list(c, key, node, ABROAD_SPEC_TO_MAX_ITEMS, &peering->to, &peering->to_n);
 }
 
 static void read_failover_targets(struct schema_context *c, const struct schema_key *key,
                                   const struct yaml_node *node, void *field)
 {
-    struct abroad_spec *a = field;
+    struct abroad_spec *peering = field;
 
-    read_list(c, key, node, ABROAD_SPEC_FAILOVER_MAX_ITEMS, &a->failover, &a->failover_n);
+    read_list(c, key, node, ABROAD_SPEC_FAILOVER_MAX_ITEMS, &peering->failover,
+              &peering->failover_n);
 }
 
 static void read_when(struct schema_context *c, const struct schema_key *key,
                       const struct yaml_node *node, void *field)
 {
-    struct abroad_spec *a = field;
+    struct abroad_spec *peering = field;
 
-    a->busy = node->kind == YAML_TEXT && bytes_equal_str(node->text, "busy");
-    if (!a->busy && !(node->kind == YAML_TEXT && bytes_equal_str(node->text, "down")))
+    peering->busy = node->kind == YAML_TEXT && bytes_equal_str(node->text, "busy");
+    if (!peering->busy && !(node->kind == YAML_TEXT && bytes_equal_str(node->text, "down")))
         schema_refuse(c, key, node->at, "must be down or busy");
 }
 
@@ -124,12 +125,12 @@ static void write_list(struct buf *out, const char *name, const struct bytes *li
     }
 }
 
-void peering_keys_write(struct buf *out, const struct abroad_spec *a)
+void peering_keys_write(struct buf *out, const struct abroad_spec *peering)
 {
-    write_list(out, "export: {to: [", a->to, a->to_n);
-    write_list(out, "], ports: [", a->ports, a->ports_n);
-    buf_str(out, a->to_n ? "]}\n" : "");
-    write_list(out, "failover: {to: [", a->failover, a->failover_n);
-    if (a->failover_n)
-        buf_printf(out, "], when: %s}\n", a->busy ? "busy" : "down");
+    write_list(out, "export: {to: [", peering->to, peering->to_n);
+    write_list(out, "], ports: [", peering->ports, peering->ports_n);
+    buf_str(out, peering->to_n ? "]}\n" : "");
+    write_list(out, "failover: {to: [", peering->failover, peering->failover_n);
+    if (peering->failover_n)
+        buf_printf(out, "], when: %s}\n", peering->busy ? "busy" : "down");
 }

@@ -18,7 +18,7 @@ static void read_secret_use(struct schema_context *c, const struct yaml_node *it
                    "secrets: a variable name must have at most %d letters, digits and _, and "
                    "cannot start with a digit",
                    SECRET_USE_VARIABLE_MAX);
-    else if (!name || name->kind != YAML_TEXT || !label_ok(name->text))
+    else if (!name || name->kind != YAML_TEXT || !label_is_valid(name->text))
         spec_error(c->errors, item->at,
                    "secrets: the value must be the name of a secret from `kith secret set`, in "
                    "lower case letters, digits and inner hyphens; write PW: db-password, or "

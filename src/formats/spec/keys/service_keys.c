@@ -69,7 +69,7 @@ static void read_port(struct schema_context *c, const struct schema_key *key,
     }
     if (!schema_expect(c, key, node, YAML_TEXT) || bytes_equal_str(node->text, "auto"))
         return;
-    if (units_integer(node->text, &port) || port < 1 || port > 65535)
+    if (units_parse_uint(node->text, &port) || port < 1 || port > 65535)
         schema_refuse(c, key, node->at, "a port must be auto or a number from 1 to 65535");
     else
         ret->port = (uint16_t)port;
@@ -100,7 +100,7 @@ static void read_signal(struct schema_context *c, const struct schema_key *key,
 {
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
-    *(uint8_t *)field = signals_number(node->text);
+    *(uint8_t *)field = signals_parse(node->text);
     if (!*(uint8_t *)field)
         schema_refuse(c, key, node->at, "must be one of " SIGNALS_LIST);
 }
@@ -140,7 +140,7 @@ static void read_data(struct schema_context *c, const struct schema_key *key,
     if (node->kind == YAML_TEXT && bytes_equal_str(node->text, "cache"))
         spec->data = DATA_KIND_CACHE;
     else if (wait && node->count == 1 && wait->kind == YAML_TEXT &&
-             units_duration_us(wait->text, &wait_us) == 0 && wait_us >= KITH_SEC)
+             units_parse_duration_us(wait->text, &wait_us) == 0 && wait_us >= KITH_SEC)
         spec->data_wait_ms = (uint64_t)wait_us / KITH_MS;
     else if (node->kind != YAML_TEXT || !bytes_equal_str(node->text, "state"))
         schema_refuse(c, key, node->at,
@@ -157,7 +157,7 @@ static void read_duration_or_off(struct schema_context *c, const struct schema_k
 
     if (node->kind == YAML_TEXT &&
         (schema_is_false(node->text) || bytes_equal_str(node->text, "0") ||
-         (units_duration_us(node->text, &us) == 0 && us == 0))) {
+         (units_parse_duration_us(node->text, &us) == 0 && us == 0))) {
         *(uint32_t *)field = UINT32_MAX;
         return;
     }
@@ -307,7 +307,7 @@ static void read_percentage(struct schema_context *c, const struct schema_key *k
 {
     uint32_t *ppm = field;
 
-    if (schema_expect(c, key, node, YAML_TEXT) && (units_percent_ppm(node->text, ppm) || !*ppm))
+    if (schema_expect(c, key, node, YAML_TEXT) && (units_parse_percent(node->text, ppm) || !*ppm))
         schema_refuse(c, key, node->at, "must be a percentage above 0 %% and at most 100 %%");
 }
 

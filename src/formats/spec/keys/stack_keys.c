@@ -47,7 +47,7 @@ void stack_keys_read_stack(struct schema_context *c, const struct schema_key *ke
 {
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
-    if (stack_name_ok(node->text))
+    if (stack_name_is_valid(node->text))
         ((struct service_spec *)field)->stack.name = node->text;
     else
         schema_refuse(c, key, node->at, STACK_NAME_RULE);
@@ -81,8 +81,8 @@ void stack_keys_read_depends_on(struct schema_context *c, const struct schema_ke
     }
 }
 
-void stack_keys_complete(struct schema_context *c, struct service_spec *spec,
-                         const struct yaml_node *document)
+void stack_keys_expand_names(struct schema_context *c, struct service_spec *spec,
+                             const struct yaml_node *document)
 {
     static const struct schema_key name_key = {"service", "service: NAME", SCHEMA_NAME,
                                                .offset = offsetof(struct service_spec, name)};

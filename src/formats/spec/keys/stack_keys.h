@@ -22,8 +22,8 @@ void stack_keys_read_depends_on(struct schema_context *c, const struct schema_ke
                                 const struct yaml_node *node, void *field);
 
 /* Call after all keys are read. Validates the service's name, and expands names within a stack to full names. */
-void stack_keys_complete(struct schema_context *c, struct service_spec *spec,
-                         const struct yaml_node *document);
+void stack_keys_expand_names(struct schema_context *c, struct service_spec *spec,
+                             const struct yaml_node *document);
 
 /* Writes the keys `service`, `stack` and `depends_on`. */
 void stack_keys_write(struct buf *out, const struct service_spec *spec);

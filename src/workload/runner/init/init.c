@@ -32,14 +32,14 @@ struct call { /* a command that runs next to the service */
 };
 
 struct init {
-    int signals, listener, owner; /* runner_fd: kith-run's connection */
-    char command;                 /* INIT_CALL_GO, INIT_CALL_ENDED if kith-run is gone, or 0 */
+    int signals, listener, runner_fd; /* runner_fd: kith-run's connection */
+    char command;                     /* INIT_CALL_GO, INIT_CALL_ENDED if kith-run is gone, or 0 */
     long grace_ms;
     pid_t first;
     int status; /* wait status of `first`, once it has exited */
     bool first_exited;
-    int stop_signal;             /* 0: no stop was requested */
-    int64_t others_ms, until_ms; /* when to signal the other processes, and when to exit */
+    int stop_signal;                      /* 0: no stop was requested */
+    int64_t signal_others_ms, exit_at_ms; /* when to signal the other processes, and when to exit */
     struct call calls[CALLS_MAX];
 };
 
@@ -53,7 +53,7 @@ static int64_t now_ms(void)
 /* ---- programs ---- */
 
 /* Starts the service's program, and reports the result to kith-run. Returns -1 on failure. */
-static pid_t start_service(char **argv, int owner)
+static pid_t start_service(char **argv, int runner_fd)
 {
     char text[512];
     int failure[2];
@@ -65,70 +65,70 @@ static pid_t start_service(char **argv, int owner)
         _exit(127);
     }
     if (pid < 0) {
-        call_report_failure(owner, argv[0]);
+        call_report_failure(runner_fd, argv[0]);
         return -1;
     }
     close(failure[1]);
     ssize_t got = read(failure[0], text, sizeof text);
     close(failure[0]);
-    call_send_packet(owner, got > 0 ? text : (char[]){INIT_CALL_UP}, got > 0 ? (size_t)got : 1);
+    call_send_packet(runner_fd, got > 0 ? text : (char[]){INIT_CALL_UP}, got > 0 ? (size_t)got : 1);
     return got > 0 ? -1 : pid;
 }
 
 /* ---- signals ---- */
 
-static bool belongs_to_call(const struct init *n, pid_t pid)
+static bool belongs_to_call(const struct init *init, pid_t pid)
 {
-    for (; pid > 1; pid = call_parent(pid))
+    for (; pid > 1; pid = call_get_parent_pid(pid))
         for (int i = 0; i < CALLS_MAX; i++)
-            if (n->calls[i].fd >= 0 && n->calls[i].pid == pid)
+            if (init->calls[i].fd >= 0 && init->calls[i].pid == pid)
                 return true;
     return false;
 }
 
 /* Signals all processes except this one, those of calls, and the first process's group, which already got the
  * signal. */
-static void signal_others(struct init *n, int number)
+static void signal_others(struct init *init, int signo)
 {
     DIR *d = opendir("/proc");
-    n->others_ms = NO_TIME;
+    init->signal_others_ms = NO_TIME;
     if (d == NULL)
         return;
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         int pid = atoi(e->d_name);
-        if (pid > 1 && getpgid(pid) != n->first && !belongs_to_call(n, pid))
-            kill(pid, number);
+        if (pid > 1 && getpgid(pid) != init->first && !belongs_to_call(init, pid))
+            kill(pid, signo);
     }
     closedir(d);
 }
 
-static bool is_for_group(int number)
+static bool is_for_group(int signo)
 {
-    return number == SIGTERM || number == SIGINT || number == SIGQUIT;
+    return signo == SIGTERM || signo == SIGINT || signo == SIGQUIT;
 }
 
-static void on_signal(struct init *n, int number)
+static void on_signal(struct init *init, int signo)
 {
-    if (number == SIGCHLD || n->first <= 0 || n->first_exited)
+    if (signo == SIGCHLD || init->first <= 0 || init->first_exited)
         return;
-    kill(is_for_group(number) ? -n->first : n->first, number);
-    if (!is_for_group(number))
+    kill(is_for_group(signo) ? -init->first : init->first, signo);
+    if (!is_for_group(signo))
         return;
-    n->stop_signal = number;
-    n->others_ms = now_ms() + n->grace_ms / 2;
+    init->stop_signal = signo;
+    init->signal_others_ms = now_ms() + init->grace_ms / 2;
 }
 
 /* After a stop request, the remaining processes get the rest of the grace period, which kith-run enforces. Otherwise
  * they get ORPHAN_GRACE_MS. */
-static void on_first_exit(struct init *n, int status)
+static void on_first_exit(struct init *init, int status)
 {
-    n->first_exited = true;
-    n->status = status;
-    if (n->stop_signal != 0 && n->others_ms != NO_TIME)
-        signal_others(n, n->stop_signal);
-    else if (n->stop_signal == 0)
+    init->first_exited = true;
+    init->status = status;
+    if (init->stop_signal != 0 && init->signal_others_ms != NO_TIME)
+        signal_others(init, init->stop_signal);
+    else if (init->stop_signal == 0)
         kill(-1, SIGTERM);
-    n->until_ms = now_ms() + (n->stop_signal != 0 ? n->grace_ms : ORPHAN_GRACE_MS);
+    init->exit_at_ms = now_ms() + (init->stop_signal != 0 ? init->grace_ms : ORPHAN_GRACE_MS);
 }
 
 /* ---- calls ---- */
@@ -141,12 +141,12 @@ static void end_call(struct call *c)
     *c = (struct call){.fd = -1};
 }
 
-static void accept_call(struct init *n)
+static void accept_call(struct init *init)
 {
-    int fd = accept4(n->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    int fd = accept4(init->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     for (int i = 0; i < CALLS_MAX && fd >= 0; i++) {
-        if (n->calls[i].fd < 0) {
-            n->calls[i] = (struct call){.fd = fd};
+        if (init->calls[i].fd < 0) {
+            init->calls[i] = (struct call){.fd = fd};
             return;
         }
     }
@@ -185,17 +185,17 @@ static void read_call(struct call *c)
 /* ---- main loop ---- */
 
 /* Returns false if no child is left. */
-static bool reap_children(struct init *n)
+static bool reap_children(struct init *init)
 {
     for (;;) {
         int status;
         pid_t pid = waitpid(-1, &status, WNOHANG);
         if (pid <= 0)
             return pid == 0;
-        if (pid == n->first)
-            on_first_exit(n, status);
+        if (pid == init->first)
+            on_first_exit(init, status);
         for (int i = 0; i < CALLS_MAX; i++) {
-            struct call *c = &n->calls[i];
+            struct call *c = &init->calls[i];
             if (c->fd >= 0 && c->pid == pid) {
                 c->pid = 0;
                 end_call(c);
@@ -204,20 +204,21 @@ static bool reap_children(struct init *n)
     }
 }
 
-static int wait_ms(struct init *n)
+static int wait_ms(struct init *init)
 {
-    int64_t now = now_ms(), at = n->others_ms < n->until_ms ? n->others_ms : n->until_ms;
+    int64_t now = now_ms(), at = init->signal_others_ms < init->exit_at_ms ? init->signal_others_ms
+                                                                           : init->exit_at_ms;
     if (at == NO_TIME)
         return -1;
     return at > now ? (int)(at - now) + 1 : 0;
 }
 
 /* Reads all pending packets, because the variables must be set before the first call runs. */
-static void read_owner(struct init *n)
+static void read_runner_packets(struct init *init)
 {
     static char packet[INIT_CALL_MAX + 1];
     ssize_t got;
-    while ((got = recv(n->owner, packet, INIT_CALL_MAX, MSG_DONTWAIT)) > 0 &&
+    while ((got = recv(init->runner_fd, packet, INIT_CALL_MAX, MSG_DONTWAIT)) > 0 &&
            (packet[0] == INIT_CALL_SET || packet[0] == INIT_CALL_WORD)) {
         packet[got] = '\0';
         char *equals = strchr(packet, '=');
@@ -229,101 +230,102 @@ static void read_owner(struct init *n)
             _exit(1);
     }
     if (got > 0)
-        n->command = packet[0];
+        init->command = packet[0];
     else if (got == 0 || errno != EAGAIN)
-        n->command = INIT_CALL_ENDED;
+        init->command = INIT_CALL_ENDED;
 }
 
-static void poll_once(struct init *n)
+static void poll_once(struct init *init)
 {
     struct pollfd fds[CALLS_MAX + 3] = {
-        {.fd = n->signals, .events = POLLIN},
-        {.fd = n->listener, .events = POLLIN},
-        {.fd = n->command == 0 ? n->owner : -1, .events = POLLIN},
+        {.fd = init->signals, .events = POLLIN},
+        {.fd = init->listener, .events = POLLIN},
+        {.fd = init->command == 0 ? init->runner_fd : -1, .events = POLLIN},
     };
     struct signalfd_siginfo s;
     for (int i = 0; i < CALLS_MAX; i++)
-        fds[3 + i] = (struct pollfd){.fd = n->calls[i].fd, .events = POLLIN};
-    if (now_ms() >= n->others_ms)
-        signal_others(n, n->stop_signal);
-    if (poll(fds, CALLS_MAX + 3, wait_ms(n)) < 0)
+        fds[3 + i] = (struct pollfd){.fd = init->calls[i].fd, .events = POLLIN};
+    if (now_ms() >= init->signal_others_ms)
+        signal_others(init, init->stop_signal);
+    if (poll(fds, CALLS_MAX + 3, wait_ms(init)) < 0)
         return;
-    while (read(n->signals, &s, sizeof s) == (ssize_t)sizeof s)
-        on_signal(n, (int)s.ssi_signo);
+    while (read(init->signals, &s, sizeof s) == (ssize_t)sizeof s)
+        on_signal(init, (int)s.ssi_signo);
     if (fds[2].revents != 0)
-        read_owner(n);
+        read_runner_packets(init);
     for (int i = 0; i < CALLS_MAX; i++)
-        if (fds[3 + i].revents != 0 && n->calls[i].fd >= 0)
-            read_call(&n->calls[i]);
+        if (fds[3 + i].revents != 0 && init->calls[i].fd >= 0)
+            read_call(&init->calls[i]);
     if (fds[1].revents != 0)
-        accept_call(n);
+        accept_call(init);
 }
 
 /* Serves calls, such as the before_start hook, until kith-run starts the service or disconnects. */
-static void await_owner(struct init *n)
+static void await_start_command(struct init *init)
 {
-    while (n->command == 0) {
-        poll_once(n);
-        reap_children(n);
+    while (init->command == 0) {
+        poll_once(init);
+        reap_children(init);
     }
 }
 
 /* Forks a child that serves calls while the program runs. The child has no exit signal, so the program's wait() does
  * not see it. */
-static int fork_call_server(struct init *n)
+static int fork_call_server(struct init *init)
 {
     long pid = syscall(SYS_clone, 0, NULL, NULL, NULL, NULL);
     if (pid != 0)
         return pid < 0;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     setsid();
-    close(n->owner);
+    close(init->runner_fd);
     for (;;) {
-        poll_once(n);
-        reap_children(n);
+        poll_once(init);
+        reap_children(init);
     }
 }
 
-static int exec_program(struct init *n, char **argv)
+static int exec_program(struct init *init, char **argv)
 {
-    if (fork_call_server(n) == 0) {
-        call_send_packet(n->owner, (char[]){INIT_CALL_UP}, 1);
+    if (fork_call_server(init) == 0) {
+        call_send_packet(init->runner_fd, (char[]){INIT_CALL_UP}, 1);
         if (isatty(0))
             ioctl(0, TIOCSCTTY, 0);
         call_reset_signals();
-        call_report_failure(n->owner, sealed_words_exec(argv));
+        call_report_failure(init->runner_fd, sealed_words_exec(argv));
         return 127;
     }
-    call_report_failure(n->owner, argv[0]);
+    call_report_failure(init->runner_fd, argv[0]);
     return 127;
 }
 
 int init_run(char **argv, bool direct, long grace_ms)
 {
-    struct init n = {.listener = INIT_CALL_FD, .others_ms = NO_TIME, .until_ms = NO_TIME};
+    struct init init = {
+        .listener = INIT_CALL_FD, .signal_others_ms = NO_TIME, .exit_at_ms = NO_TIME};
     sigset_t all;
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, NULL);
-    n.signals = signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
-    n.grace_ms = grace_ms;
+    init.signals = signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
+    init.grace_ms = grace_ms;
     for (int i = 0; i < CALLS_MAX; i++)
-        n.calls[i].fd = -1;
-    fcntl(n.listener, F_SETFD, FD_CLOEXEC);
-    n.owner = accept4(n.listener, NULL, NULL, SOCK_CLOEXEC);
-    if (n.owner < 0)
+        init.calls[i].fd = -1;
+    fcntl(init.listener, F_SETFD, FD_CLOEXEC);
+    init.runner_fd = accept4(init.listener, NULL, NULL, SOCK_CLOEXEC);
+    if (init.runner_fd < 0)
         return 1;
-    await_owner(&n);
+    await_start_command(&init);
     /* By now runc has exited, so the parent-death signal refers to kith-run. */
-    if (n.command != INIT_CALL_GO)
+    if (init.command != INIT_CALL_GO)
         return 1;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (direct)
-        return exec_program(&n, argv);
-    n.first = start_service(argv, n.owner);
-    if (n.first < 0)
+        return exec_program(&init, argv);
+    init.first = start_service(argv, init.runner_fd);
+    if (init.first < 0)
         return 127;
-    while (reap_children(&n) && now_ms() < n.until_ms)
-        poll_once(&n);
-    call_report_exit(n.owner, n.status);
-    return WIFEXITED(n.status) ? WEXITSTATUS(n.status) : 128 + WTERMSIG(n.status);
+    while (reap_children(&init) && now_ms() < init.exit_at_ms)
+        poll_once(&init);
+    call_report_exit(init.runner_fd, init.status);
+    return WIFEXITED(init.status) ? WEXITSTATUS(init.status) : 128 + WTERMSIG(init.status);
 }

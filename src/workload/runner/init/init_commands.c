@@ -55,7 +55,7 @@ void call_reset_signals(void)
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-pid_t call_parent(pid_t pid)
+pid_t call_get_parent_pid(pid_t pid)
 {
     char path[32], text[512] = "";
     int parent = 0;
@@ -75,7 +75,7 @@ static void kill_children(void)
     DIR *d = opendir("/proc");
     for (struct dirent *e; d != NULL && (e = readdir(d)) != NULL;) {
         int pid = atoi(e->d_name);
-        if (pid > 1 && call_parent(pid) == getpid())
+        if (pid > 1 && call_get_parent_pid(pid) == getpid())
             kill(pid, SIGKILL);
     }
     if (d != NULL)

@@ -24,6 +24,6 @@ void call_report_exit(int fd, int status);
 void call_report_failure(int failure, const char *program);
 
 /* The parent of a process, or 0. */
-pid_t call_parent(pid_t pid);
+pid_t call_get_parent_pid(pid_t pid);
 
 #endif

@@ -92,7 +92,7 @@ static void consumers_led_by_another_server_are_queried(void **state)
     json_t *info = json_pack("{s:i}", "num_ack_pending", 4);
     struct bus_workers workers[BUS_METRICS_WORKERS];
 
-    assert_int_equal(bus_metrics_need_inflight(workers, jsz, varz, &mem), 1);
+    assert_int_equal(bus_metrics_list_remote(workers, jsz, varz, &mem), 1);
     assert_string_equal(workers[0].subject, "$JS.API.CONSUMER.INFO.mail.b");
     bus_metrics_set_inflight(workers, NULL);
     sample = bus_metrics_sample(&figures, jsz, varz, KITH_SEC, &mem);
@@ -189,7 +189,7 @@ static void queues_have_priority_at_the_series_limit(void **state)
 static void an_account_without_a_limit_is_read(void **state)
 {
     (void)state;
-    json_t *jsz = bus_metrics_page(
+    json_t *jsz = bus_metrics_parse_page(
         "\r\n\r\n{\"account_details\": [{\"name\": \"APP\", \"reserved_storage\": 18446744073709551615, "
         "\"stream_detail\": [{\"name\": \"S\", \"state\": {\"bytes\": 9000000001}}]}]}");
 

@@ -12,12 +12,13 @@ static void test_response_is_matched_by_its_token(void **state)
 
     nats_inbox_init(&in, bytes_str("web"));
     nats_inbox_init(&other, bytes_str("web"));
-    assert_true(nats_inbox_token(&in, nats_inbox_reply(&in, 7, (struct bytes){0}), &token));
+    assert_true(nats_inbox_parse_token(&in, nats_inbox_reply(&in, 7, (struct bytes){0}), &token));
     assert_int_equal(token, 7);
-    assert_true(nats_inbox_token(&in, nats_inbox_reply(&in, 8, bytes_str("shop.price")), &token));
+    assert_true(
+        nats_inbox_parse_token(&in, nats_inbox_reply(&in, 8, bytes_str("shop.price")), &token));
     assert_int_equal(token, 8);
-    assert_false(nats_inbox_token(&other, bytes_str(in.reply), &token));
-    assert_false(nats_inbox_token(&in, bytes_str(in.chunks), &token));
+    assert_false(nats_inbox_parse_token(&other, bytes_str(in.reply), &token));
+    assert_false(nats_inbox_parse_token(&in, bytes_str(in.delivery), &token));
 }
 
 /* Tries every change to a reply subject that the server would still allow a worker to publish to. */
@@ -35,12 +36,12 @@ static void test_a_worker_answers_no_other_request(void **state)
 
         in.reply[at] = was == '9' ? '1' : '9';
         if (was != '.')
-            assert_false(nats_inbox_token(&in, given, &token));
+            assert_false(nats_inbox_parse_token(&in, given, &token));
         in.reply[at] = was;
         if (at > strlen(in.name) + 2)
-            assert_false(nats_inbox_token(&in, bytes_of(given.data, at), &token));
+            assert_false(nats_inbox_parse_token(&in, bytes_of(given.data, at), &token));
     }
-    assert_true(nats_inbox_token(&in, given, &token));
+    assert_true(nats_inbox_parse_token(&in, given, &token));
 }
 
 int main(void)

@@ -30,7 +30,7 @@ static struct ends connect_both(void)
     assert_int_equal(connect(ret.client, (struct sockaddr *)&addr, size), 0);
     ret.server = accept(listener, NULL, NULL);
     close(listener);
-    nats_socket_prepare(ret.client, SILENT_S);
+    nats_socket_set_options(ret.client, SILENT_S);
     return ret;
 }
 
@@ -82,15 +82,16 @@ static void server_addresses_are_parsed(void **state)
     const char *port;
 
     (void)state;
-    assert_true(nats_socket_address(bytes_str("tls://10.0.0.1:4222"), host, sizeof(host), &port));
+    assert_true(
+        nats_socket_parse_address(bytes_str("tls://10.0.0.1:4222"), host, sizeof(host), &port));
     assert_string_equal(host, "10.0.0.1");
     assert_string_equal(port, "4222");
-    assert_true(nats_socket_address(bytes_str("[fd00::1]:1"), host, sizeof(host), &port));
+    assert_true(nats_socket_parse_address(bytes_str("[fd00::1]:1"), host, sizeof(host), &port));
     assert_string_equal(host, "fd00::1");
     assert_string_equal(port, "1");
-    assert_false(nats_socket_address(bytes_str("tls://"), host, sizeof(host), &port));
-    assert_false(nats_socket_address(bytes_str("10.0.0.1"), host, sizeof(host), &port));
-    assert_false(nats_socket_address(bytes_str("10.0.0.1:4222"), host, 13, &port));
+    assert_false(nats_socket_parse_address(bytes_str("tls://"), host, sizeof(host), &port));
+    assert_false(nats_socket_parse_address(bytes_str("10.0.0.1"), host, sizeof(host), &port));
+    assert_false(nats_socket_parse_address(bytes_str("10.0.0.1:4222"), host, 13, &port));
 }
 
 int main(void)

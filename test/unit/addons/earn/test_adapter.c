@@ -21,7 +21,7 @@ static enum poll_result answer(const char *path, long status, const char *text)
 {
     struct buf asked = {0}, body = {0}, json = {0};
 
-    poll_request(&p, &asked, &body);
+    poll_build_request(&p, &asked, &body);
     assert_string_equal(buf_cstr(&asked), path);
     assert_true(!body.len || strstr(buf_cstr(&body), account.contract));
     for (; *text; text++)

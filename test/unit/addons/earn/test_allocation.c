@@ -5,7 +5,7 @@
 
 static struct pool linear(int64_t now, worth hourly, int64_t least, int64_t most)
 {
-    struct pool p = {.now = now, .least = least, .most = most, .size = 1};
+    struct pool p = {.current = now, .min = least, .max = most, .size = 1};
 
     curve_add(&p.curve, now, hourly);
     return p;
@@ -62,16 +62,16 @@ static void test_a_curve_is_concave(void **state)
 
 static struct pool any_pool(struct rng *r)
 {
-    struct pool p = {.least = rng_between(r, 0, 3), .size = rng_between(r, 1, 4)};
+    struct pool p = {.min = rng_between(r, 0, 3), .size = rng_between(r, 1, 4)};
 
-    p.most = p.least + rng_between(r, 0, 6);
-    p.now = rng_between(r, p.least, p.most);
+    p.max = p.min + rng_between(r, 0, 6);
+    p.current = rng_between(r, p.min, p.max);
     for (int64_t units = 0; (units += rng_between(r, 1, 4)) < 10;)
         curve_add(&p.curve, units, rng_between(r, 0, 5 * MILLION));
     if (rng_below(r, 2)) {
-        p.late_ppm = rng_between(r, 0, MILLION);
-        p.forfeit = rng_between(r, 0, MILLION / 4);
-        p.restart = rng_between(r, 0, MILLION / 4);
+        p.startup_loss_ppm = rng_between(r, 0, MILLION);
+        p.removal_cost = rng_between(r, 0, MILLION / 4);
+        p.restart_cost = rng_between(r, 0, MILLION / 4);
     }
     return p;
 }
@@ -83,12 +83,12 @@ static worth exact_optimum(const struct pool *p, size_t n, int64_t capacity)
 
     if (!n)
         return 0;
-    for (int64_t units = p->least; units <= p->most && units * p->size <= capacity; units++) {
-        worth net = curve_at(&p->curve, units) - curve_at(&p->curve, p->now);
+    for (int64_t units = p->min; units <= p->max && units * p->size <= capacity; units++) {
+        worth net = curve_at(&p->curve, units) - curve_at(&p->curve, p->current);
 
-        net -= units > p->now && net > 0 ? net * p->late_ppm / MILLION : 0;
-        net -= units < p->now ? (p->now - units) * p->forfeit : 0;
-        net -= units != p->now ? p->restart : 0;
+        net -= units > p->current && net > 0 ? net * p->startup_loss_ppm / MILLION : 0;
+        net -= units < p->current ? (p->current - units) * p->removal_cost : 0;
+        net -= units != p->current ? p->restart_cost : 0;
         net += exact_optimum(p + 1, n - 1, capacity - units * p->size);
         best = net > best ? net : best;
     }
@@ -98,7 +98,7 @@ static worth exact_optimum(const struct pool *p, size_t n, int64_t capacity)
 static void assert_within(const struct pool *pools, const struct allocation *a, int64_t capacity)
 {
     for (size_t i = 0; i < PROTOCOLS; i++) {
-        assert_in_range(a->units[i], pools[i].least, pools[i].most);
+        assert_in_range(a->units[i], pools[i].min, pools[i].max);
         capacity -= a->units[i] * pools[i].size;
     }
     assert_true(capacity >= 0 && a->gain >= a->cost);
@@ -118,7 +118,7 @@ static void test_a_thousand_cases_against_the_exact_optimum(void **state)
 
         for (size_t i = 0; i < PROTOCOLS; i++) {
             pools[i] = any_pool(&r);
-            capacity += pools[i].now * pools[i].size;
+            capacity += pools[i].current * pools[i].size;
         }
         struct allocation best = allocation_best(pools, capacity),
                           greedy = allocation_greedy(pools);

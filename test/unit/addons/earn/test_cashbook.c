@@ -12,8 +12,9 @@ static struct cashbook b;
 
 static void enter(enum protocol protocol, int64_t at_s, money counted, money before)
 {
-    cashbook_enter(&b, &(struct account){.protocol = protocol},
-                   &(struct reading){.node = "n", .counted = counted, .before = before}, at_s);
+    cashbook_add_reading(&b, &(struct account){.protocol = protocol},
+                         &(struct reading){.node = "n", .counted = counted, .before = before},
+                         at_s);
 }
 
 static int empty(void **state)
@@ -54,14 +55,15 @@ static void test_a_withdrawal_is_no_loss(void **state)
     const struct account a = {.protocol = PROTOCOL_STREAMR};
 
     (void)state;
-    cashbook_enter(&b, &a, &(struct reading){.stakes = {{1, 100}, {2, 100}}, .stakes_n = 2},
-                   AUGUST_1);
-    cashbook_enter(&b, &a, &(struct reading){.stakes = {{2, 3}, {1, 110}, {3, 1}}, .stakes_n = 3},
-                   AUGUST_1 + 60);
+    cashbook_add_reading(&b, &a, &(struct reading){.stakes = {{1, 100}, {2, 100}}, .stakes_n = 2},
+                         AUGUST_1);
+    cashbook_add_reading(&b, &a,
+                         &(struct reading){.stakes = {{2, 3}, {1, 110}, {3, 1}}, .stakes_n = 3},
+                         AUGUST_1 + 60);
     assert_true(b.earned == 14);
     for (money owed = 109; owed <= 110; owed++) /* an answer from an older block is no withdrawal */
-        cashbook_enter(&b, &a, &(struct reading){.stakes = {{1, owed}}, .stakes_n = 1},
-                       AUGUST_1 + 120);
+        cashbook_add_reading(&b, &a, &(struct reading){.stakes = {{1, owed}}, .stakes_n = 1},
+                             AUGUST_1 + 120);
     assert_true(b.earned == 14);
 }
 
@@ -80,7 +82,7 @@ static void test_sums_add_up_and_are_stored(void **state)
     for (size_t i = 0; i < b.months_n; i++)
         months += b.months[i].sum;
     assert_true(b.earned == total && months == total && b.days_n == BOOK_DAYS);
-    cashbook_fail(&b, "a \"quote\"\n", b.at_s);
+    cashbook_add_failure(&b, "a \"quote\"\n", b.at_s);
     stored_write(&text, cashbook_fields, &b);
     assert_true(stored_read(&back, sizeof(back), cashbook_fields, buf_bytes(&text)));
     stored_write(&again, cashbook_fields, &back);

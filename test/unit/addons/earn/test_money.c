@@ -58,17 +58,17 @@ static void test_amounts_round_trip(void **state)
 
 static void test_conversion_by_exchange_rate(void **state)
 {
-    money quarter = money_whole(RATE_SCALE) / 4;
+    money quarter = money_pow10(RATE_SCALE) / 4;
     worth w;
 
     (void)state;
-    assert_true(money_worth(&w, 50 * money_whole(18), 18, quarter));
+    assert_true(money_to_worth(&w, 50 * money_pow10(18), 18, quarter));
     assert_int_equal(w, 12500000);
-    assert_true(money_worth(&w, -2 * MILLION, 6, quarter));
+    assert_true(money_to_worth(&w, -2 * MILLION, 6, quarter));
     assert_true(w == -500000);
-    assert_false(money_worth(&w, 1, 6, 0)); /* a missing rate is not guessed */
-    assert_false(money_worth(&w, MONEY_MAX, 18, quarter));
-    assert_false(money_worth(&w, MONEY_MAX, 6, MONEY_MAX));
+    assert_false(money_to_worth(&w, 1, 6, 0)); /* a missing rate is not guessed */
+    assert_false(money_to_worth(&w, MONEY_MAX, 18, quarter));
+    assert_false(money_to_worth(&w, MONEY_MAX, 6, MONEY_MAX));
 }
 
 int main(void)

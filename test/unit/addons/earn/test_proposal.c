@@ -47,8 +47,8 @@ static int begin(void **state)
             .name = {(char)('a' + i)}, .id = i + 1, .protocol = (enum protocol)i, .slot = -1};
         w->scene.statuses[i] =
             (struct earn_pool_status){.exists = true, .healthy = true, .units = 8};
-        w->rates[i] = money_whole(RATE_SCALE);
-        w->books[i].earned = 1000 * money_whole(adapters[i]->currency.scale); /* long before */
+        w->rates[i] = money_pow10(RATE_SCALE);
+        w->books[i].earned = 1000 * money_pow10(adapters[i]->currency.scale); /* long before */
         w->pays[i] = MILLION;
     }
     return 0;
@@ -130,7 +130,7 @@ static void test_no_automatic_move_without_history(void **state)
     strcpy(w->desk.tracks[0].outcomes, "11101");
     look();
     assert_int_equal(w->proposal.confidence_ppm, 800000);
-    assert_int_equal(w->proposal.verdict, VERDICT_TAKEN);
+    assert_int_equal(w->proposal.verdict, VERDICT_AUTOMATIC);
     w->terms.automatic = false;
     look();
     assert_int_equal(w->proposal.verdict, VERDICT_OFFERED);
@@ -149,21 +149,23 @@ static void test_each_check(void **state)
     w->terms.capacity = 31;
     refused_since("the capacity is 31");
     w->terms.capacity = 0;
-    for (int i = 0; i < MOVES_AN_HOUR; i++)
-        *desk_add(&w->desk) = (struct reallocation){.at_s = w->scene.now_s, .state = MOVE_UNDONE};
+    for (int i = 0; i < MOVES_PER_HOUR_MAX; i++)
+        *desk_add_move(&w->desk) =
+            (struct reallocation){.at_s = w->scene.now_s, .state = MOVE_UNDONE};
     refused_since("in the last hour");
     pass_hours(1);
     assert_int_equal(w->proposal.verdict, VERDICT_OFFERED);
     w->terms.hold_s = 3 * HOUR_S;
     apply(NULL);
     pass_hours(2);
-    assert_string_equal(w->proposal.fixed[PROTOCOL_GOLEM], "it was changed a short while ago");
+    assert_string_equal(w->proposal.why_excluded[PROTOCOL_GOLEM],
+                        "it was changed a short while ago");
     pass_hours(1);
-    assert_null(w->proposal.fixed[PROTOCOL_GOLEM]);
+    assert_null(w->proposal.why_excluded[PROTOCOL_GOLEM]);
     w->rates[PROTOCOL_GOLEM] = 0;
     w->scene.statuses[PROTOCOL_GRASS].healthy = false;
     look();
-    assert_string_equal(w->proposal.fixed[PROTOCOL_GOLEM], "its rate is missing");
+    assert_string_equal(w->proposal.why_excluded[PROTOCOL_GOLEM], "its rate is missing");
     assert_int_equal(w->proposal.best.units[PROTOCOL_GRASS], 8);
 }
 
@@ -292,7 +294,7 @@ static void test_an_alert_is_raised_once_until_it_clears(void **state)
     assert_string_equal(all[0].kind, "opportunity");
     w->terms.pools[PROTOCOL_STORJ].low = 5 * MILLION;
     w->books[0].last.health = NODE_AT_RISK;
-    cashbook_fail(&w->books[1], "it did not answer in time", w->scene.now_s);
+    cashbook_add_failure(&w->books[1], "it did not answer in time", w->scene.now_s);
     assert_true(news() && w->notices.all_n == 3);
     assert_string_equal(all[1].kind, "disqualification");
     assert_string_equal(all[2].kind, "low");
@@ -320,7 +322,7 @@ static void test_rates(void **state)
     assert_true(w->rates[PROTOCOL_GOLEM] == 250000000000 &&
                 w->rates[PROTOCOL_STREAMR] == 10000000000);
     assert_true(w->rates[PROTOCOL_GRASS] == 0 &&
-                w->rates[PROTOCOL_STORJ] == money_whole(RATE_SCALE));
+                w->rates[PROTOCOL_STORJ] == money_pow10(RATE_SCALE));
     assert_false(rates_read(w->rates, "EUR", bytes_str("<html>")));
     assert_true(w->rates[PROTOCOL_STORJ] == 0);
 }

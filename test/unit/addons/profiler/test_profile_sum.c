@@ -28,10 +28,10 @@ static void sum(const char *profiles)
 
     assert_non_null(json);
     json_decref(report);
-    report = profile_sum(json);
+    report = profile_sum_merge(json);
     json_decref(json);
     buf_reset(&text);
-    profile_text(&text, report, /* wide= */ true);
+    profile_text_render(&text, report, /* wide= */ true);
 }
 
 static void says(const char *part)
@@ -80,7 +80,7 @@ static void test_names_are_escaped(void **state)
         "  'cpu': {'t;\\u0022><script>x\\u001b': 1, '': 1, ';;': 'x'}}]");
     assert_null(strchr(buf_cstr(&text), '\x1b'));
     buf_reset(&text);
-    profile_page(&text, report);
+    profile_page_render(&text, report);
     says("&#34;&#62;&#60;script&#62;x");
     assert_null(strstr(buf_cstr(&text), "<b>"));
     assert_null(strstr(buf_cstr(&text), "<script>x"));

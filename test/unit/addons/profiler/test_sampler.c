@@ -118,7 +118,7 @@ static void test_a_child_that_cannot_write_is_the_bottleneck(void **state)
     if (refused)
         skip();
     json_t *profiles = json_pack("[o]", profile_with(&config, "waits", WAITS_OUTPUT)),
-           *report = profile_sum(profiles);
+           *report = profile_sum_merge(profiles);
 
     assert_true(has(json_object_get(report, "instances"), "Output: its threads waited"));
     assert_true(has(json_object_get(report, "instances"), "\"processes\": 2"));

@@ -150,10 +150,10 @@ static void filter_is_a_substring_with_optional_anchors(void **state)
     assert_true(matches("^", "web"));
     assert_true(matches("^$", ""));
     assert_false(matches("web", "we"));
-    assert_true(event_filter_ok(bytes_str("^web-1$")));
-    assert_false(event_filter_ok(bytes_str("web.*")));
-    assert_false(event_filter_ok(bytes_str("a|b")));
-    assert_false(event_filter_ok(bytes_str("^a^")));
+    assert_true(event_filter_is_valid(bytes_str("^web-1$")));
+    assert_false(event_filter_is_valid(bytes_str("web.*")));
+    assert_false(event_filter_is_valid(bytes_str("a|b")));
+    assert_false(event_filter_is_valid(bytes_str("^a^")));
 }
 
 static void firing_publishes_on_the_topic(void **state)

@@ -6,7 +6,7 @@
 #include <ldns/ldns.h>
 
 struct message {
-    uint8_t data[DNS_MESSAGE + 1];
+    uint8_t data[DNS_MESSAGE_MAX + 1];
     size_t len;
 };
 

@@ -11,7 +11,7 @@
 
 static struct message m;
 static struct question q;
-static uint8_t out[DNS_MESSAGE];
+static uint8_t out[DNS_MESSAGE_MAX];
 
 static const struct answer_options plain = {
     .max_len = DNS_UDP_PLAIN, .ede = -1, .ttl_max_s = UINT32_MAX};
@@ -138,7 +138,7 @@ static void oversized_response_is_truncated(void **state)
     }
     ask(DNS_SRV, 0);
     ldns_pkt *pkt = write_read(
-        a, &(struct answer_options){.max_len = DNS_MESSAGE, .ede = 3, .ttl_max_s = UINT32_MAX});
+        a, &(struct answer_options){.max_len = DNS_MESSAGE_MAX, .ede = 3, .ttl_max_s = UINT32_MAX});
 
     assert_false(ldns_pkt_tc(pkt) || ldns_pkt_edns(pkt));
     assert_int_equal(ldns_pkt_ancount(pkt), 20);
@@ -154,12 +154,12 @@ static void very_many_records_fill_a_message(void **state)
     (void)state;
     struct answers *a = srvs(10000, 10000, false);
 
-    assert_in_range(a->bytes_n, DNS_MESSAGE - 100, DNS_MESSAGE);
+    assert_in_range(a->bytes_n, DNS_MESSAGE_MAX - 100, DNS_MESSAGE_MAX);
     ask(DNS_SRV, 0);
     for (int i = 0; i < 3; i++) {
-        ldns_pkt *pkt = write_read(
-            a,
-            &(struct answer_options){.max_len = DNS_MESSAGE, .ede = -1, .ttl_max_s = UINT32_MAX});
+        ldns_pkt *pkt =
+            write_read(a, &(struct answer_options){
+                              .max_len = DNS_MESSAGE_MAX, .ede = -1, .ttl_max_s = UINT32_MAX});
 
         assert_int_equal(ldns_pkt_ancount(pkt), a->records_n);
         ldns_pkt_free(pkt);

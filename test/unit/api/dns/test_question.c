@@ -122,7 +122,7 @@ static void names_that_are_too_long_are_broken(void **state)
     assert_int_equal(read_exactly(), 0);
     assert_int_equal(q.name_len, DNS_NAME_MAX);
     assert_int_equal(q.labels, DNS_LABELS_MAX);
-    assert_int_equal(q.lower[q.at[126] + 1], 'a');
+    assert_int_equal(q.lower[q.label_at[126] + 1], 'a');
     memcpy(m.data + at, "\1A\0\0\1\0\1", 7);
     m.len = at + 7;
     assert_int_equal(read_exactly(), QUESTION_BROKEN);

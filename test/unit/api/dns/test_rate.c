@@ -35,7 +35,7 @@ static void every_second_query_over_the_limit_is_sent_to_tcp(void **state)
     for (int i = 0; i < 10; i++)
         assert_int_equal(take(r, i % 2 ? "10.0.0.1" : "10.0.0.200", 0), RATE_PASS);
     assert_int_equal(take(r, "10.0.0.1", 0), RATE_DROP);
-    assert_int_equal(take(r, "10.0.0.2", 0), RATE_SLIPS);
+    assert_int_equal(take(r, "10.0.0.2", 0), RATE_TRUNCATE);
     assert_int_equal(take(r, "10.0.0.3", 0), RATE_DROP);
     assert_int_equal(take(r, "10.0.1.1", 0), RATE_PASS); /* another network */
     rate_free(r);

@@ -15,7 +15,7 @@ static struct lookup_file *file;
 static struct respond_config config;
 static struct responder *responder;
 static struct message m;
-static uint8_t out[DNS_MESSAGE];
+static uint8_t out[DNS_MESSAGE_MAX];
 static kith_time now_us;
 
 /* ---- what the daemon tells ---- */
@@ -398,7 +398,7 @@ static void unanswerable_queries_get_the_right_rcode(void **state)
     m.data[2] |= 0x80;
     assert_int_equal(responder_answer(responder, m.data, m.len, false, out, &len), RESPOND_NOTHING);
     ask_make(&m, "web.service.kith.", DNS_A, 1232);
-    len = responder_slip(responder, m.data, m.len, out);
+    len = responder_truncate(responder, m.data, m.len, out);
     assert_true(len > 0 && out[2] & 2);
 }
 
@@ -528,7 +528,7 @@ static struct bytes said(ldns_pkt_rcode rcode, const char *const *records)
 static ldns_pkt *resolved(struct bytes answer)
 {
     responder_begin(responder, now_us);
-    size_t len = responder_resolved(responder, bytes_of(m.data, m.len), answer, false, out);
+    size_t len = responder_on_upstream(responder, bytes_of(m.data, m.len), answer, false, out);
 
     responder_end(responder);
     return ask_read(out, len);

@@ -210,7 +210,8 @@ unsigned stand_ask(struct stand *s, const char *method, const char *target, cons
                    const char *body)
 {
     end_exchange(s);
-    s->x = (struct exchange){.hub = &s->hub, .method = route_method(method), .is_local = true};
+    s->x =
+        (struct exchange){.hub = &s->hub, .method = route_parse_method(method), .is_local = true};
     s->asked = true;
     if (token)
         s->x.token = bytes_str(token);

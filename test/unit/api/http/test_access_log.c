@@ -12,22 +12,25 @@
 static void a_line_has_no_token_and_is_one_line(void **state)
 {
     (void)state;
-    const struct access a = {.client = "127.0.0.1",
-                             .method = "PUT",
-                             .target = "/v1/x?token=secret&dc=a\"b\n&mytoken=1&token=more",
-                             .status = 200,
-                             .bytes = 12,
-                             .took_us = 1000042};
+    const struct access_log_entry a = {.client = "127.0.0.1",
+                                       .method = "PUT",
+                                       .target =
+                                           "/v1/x?token=secret&dc=a\"b\n&mytoken=1&token=more",
+                                       .status = 200,
+                                       .bytes = 12,
+                                       .took_us = 1000042};
     struct buf out = {0};
 
-    access_log_line(&out, &a, 0);
+    access_log_format_line(&out, &a, 0);
     assert_string_equal(
         buf_cstr(&out),
         "127.0.0.1 - - [01/Jan/1970:00:00:00 +0000] "
         "\"PUT /v1/x?token=-&dc=a%22b%0A&mytoken=1&token=- HTTP/1.1\" 200 12 1.000042\n");
     buf_reset(&out);
-    access_log_line(
-        &out, &(struct access){.client = "::1", .method = "GET", .target = "/", .token = true}, 0);
+    access_log_format_line(
+        &out,
+        &(struct access_log_entry){.client = "::1", .method = "GET", .target = "/", .token = true},
+        0);
     assert_int_equal(strncmp(buf_cstr(&out), "::1 - token [", 13), 0);
     buf_deinit(&out);
 }
@@ -36,7 +39,8 @@ static void lines_are_appended_and_flushed(void **state)
 {
     (void)state;
     char path[] = "/tmp/kith-access-XXXXXX", text[512] = "";
-    const struct access a = {.client = "::1", .method = "GET", .target = "/", .status = 404};
+    const struct access_log_entry a = {
+        .client = "::1", .method = "GET", .target = "/", .status = 404};
     struct buf why = {0};
     int fd = mkstemp(path);
 
@@ -67,7 +71,8 @@ static void file_is_bounded_and_reopened_on_request(void **state)
 {
     (void)state;
     char dir[] = "/tmp/kith-access-XXXXXX", path[64], before[64], moved[64];
-    const struct access a = {.client = "::1", .method = "GET", .target = "/", .status = 200};
+    const struct access_log_entry a = {
+        .client = "::1", .method = "GET", .target = "/", .status = 200};
     struct buf why = {0};
 
     assert_non_null(mkdtemp(dir));

@@ -88,7 +88,7 @@ static void longest_idle_connection_is_evicted_when_full(void **state)
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, asks), 0);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, silent), 0);
     in[0] = come(&own, asks[0], 0);
-    callers_busy(&callers, in[0]); /* it was first, and waits for something */
+    callers_mark_busy(&callers, in[0]); /* it was first, and waits for something */
     in[1] = come(&own, silent[0], 1);
     for (unsigned i = 2; i < MAX - CALLERS_SPARE; i++)
         in[i] = come(&own, -1, 2);
@@ -122,9 +122,9 @@ static void silent_connection_times_out(void **state)
     assert_int_equal(callers.evicted, 0);
     callers_expire(&callers, 5 + CALLERS_IDLE_US);
     assert_int_equal(callers.evicted, 1);
-    callers_busy(&callers, in[1]);
+    callers_mark_busy(&callers, in[1]);
     assert_int_equal(callers_deadline(&callers), KITH_NEVER);
-    callers_idle(&callers, in[1], 100); /* an answer went out */
+    callers_mark_idle(&callers, in[1], 100); /* an answer went out */
     assert_int_equal(callers_deadline(&callers), 100 + CALLERS_EOF_CHECK_US);
     callers_remove(&callers, in[0]);
     callers_remove(&callers, in[1]);

@@ -43,7 +43,8 @@ static void an_index_changes_when_the_answer_does_and_only_then(void **state)
     stand_tell(&s, "web", e, 1);
     assert_int_equal(index_of("api"), first);
     assert_int_equal(
-        directory_service(&s.hub.directory, bytes_str("api"))->info.endpoints[1].distance_us, 200);
+        directory_read_service(&s.hub.directory, bytes_str("api"))->info.endpoints[1].distance_us,
+        200);
     e[1].health = ENDPOINT_HEALTH_CRITICAL;
     stand_tell(&s, "api", e, 2);
     uint64_t second = index_of("api");
@@ -71,7 +72,7 @@ static void only_affected_watchers_are_woken(void **state)
     e.port = 1;
     stand_tell(&s, "api", &e, 1);
     assert_int_equal(s.woken, 1);
-    assert_null(api.on);
+    assert_null(api.watched);
     e.port = 2;
     stand_tell(&s, "api", &e, 1); /* told once */
     assert_int_equal(s.woken, 1);
@@ -79,7 +80,7 @@ static void only_affected_watchers_are_woken(void **state)
     assert_int_equal(s.woken, 2);
     stand_tell_gone(&s, "web");
     assert_int_equal(s.woken, 3);
-    assert_null(web.on);
+    assert_null(web.watched);
 }
 
 static void removed_service_keeps_an_index(void **state)
@@ -89,14 +90,14 @@ static void removed_service_keeps_an_index(void **state)
     struct directory *d = &s.hub.directory;
 
     stand_tell(&s, "api", &e, 1);
-    uint64_t before = index_of("api"), list = d->list.index;
+    uint64_t before = index_of("api"), list = d->service_list.index;
 
     stand_tell_gone(&s, "api");
-    assert_null(directory_service(d, bytes_str("api")));
+    assert_null(directory_read_service(d, bytes_str("api")));
     assert_null(directory_first(d));
     assert_null(directory_first_name(d));
     assert_true(index_of("api") > before);
-    assert_true(d->list.index > list);
+    assert_true(d->service_list.index > list);
     assert_int_equal(index_of("never"), 1000);
 }
 
@@ -108,22 +109,22 @@ static void the_list_changes_with_names_and_tags_only(void **state)
     struct directory *d = &s.hub.directory;
 
     stand_tell(&s, "api", &e, 1);
-    uint64_t list = d->list.index;
+    uint64_t list = d->service_list.index;
 
     e.port = 1;
     stand_tell(&s, "api", &e, 1);
-    assert_int_equal(d->list.index, list);
+    assert_int_equal(d->service_list.index, list);
     e.own_tags = true;
     e.tags = own;
     e.tags_n = 3;
     stand_tell(&s, "api", &e, 1);
-    assert_true(d->list.index > list);
-    struct bytes listed = directory_first_name(d)->fingerprint->listed;
+    assert_true(d->service_list.index > list);
+    struct bytes listed = directory_first_name(d)->fingerprint->list_entry;
 
     assert_true(bytes_equal(listed, bytes_of("+a\0b\0v1\0", 8)));
-    list = d->list.index;
+    list = d->service_list.index;
     stand_tell(&s, "api", &e, 0);
-    assert_true(d->list.index > list);
+    assert_true(d->service_list.index > list);
 }
 
 static void renaming_a_member_changes_its_services(void **state)
@@ -156,8 +157,8 @@ static void node_index_changes_only_with_its_own_services(void **state)
     struct lookup_endpoint e[] = {stand_endpoint(1, &stand_a, ENDPOINT_HEALTH_PASSING),
                                   stand_endpoint(2, &stand_b, ENDPOINT_HEALTH_PASSING)};
     struct directory *d = &s.hub.directory;
-    struct dir_member *a = directory_named(d, bytes_str("a"));
-    struct dir_member *b = directory_named(d, bytes_str("b"));
+    struct dir_member *a = directory_member_by_name(d, bytes_str("a"));
+    struct dir_member *b = directory_member_by_name(d, bytes_str("b"));
     struct watcher w = {0};
 
     stand_tell(&s, "api", e, 2);
@@ -178,7 +179,7 @@ static void node_index_changes_only_with_its_own_services(void **state)
     directory_watch(&b->resource, &w);
     stand_tell_member(&s, &stand_b, MEMBER_STATE_UNKNOWN, ""); /* wakes the member's watchers */
     assert_int_equal(s.woken, 1);
-    assert_null(directory_named(d, bytes_str("b")));
+    assert_null(directory_member_by_name(d, bytes_str("b")));
 }
 
 static void resync_removes_omitted_entries(void **state)
@@ -194,9 +195,9 @@ static void resync_removes_omitted_entries(void **state)
     directory_apply(d, &(struct effect_lookup){.anew = true});
     stand_tell(&s, "web", &e, 1);
     stand_tell_member(&s, &stand_a, MEMBER_STATE_ALIVE, "a");
-    assert_non_null(directory_service(d, bytes_str("api")));
+    assert_non_null(directory_read_service(d, bytes_str("api")));
     directory_apply(d, &(struct effect_lookup){.whole = true});
-    assert_null(directory_service(d, bytes_str("api")));
+    assert_null(directory_read_service(d, bytes_str("api")));
     assert_null(directory_member(d, &stand_b));
     assert_non_null(directory_member(d, &stand_a));
     assert_int_equal(index_of("web"), web);
@@ -211,7 +212,7 @@ static void changes_during_a_resync_apply_at_its_end(void **state)
     struct directory *d = &s.hub.directory;
 
     stand_tell(&s, "api", &e, 1);
-    uint64_t api = index_of("api"), list = d->list.index;
+    uint64_t api = index_of("api"), list = d->service_list.index;
 
     directory_watch(directory_resource(d, bytes_str("api")), &w);
     directory_apply(d, &(struct effect_lookup){.anew = true});
@@ -219,11 +220,11 @@ static void changes_during_a_resync_apply_at_its_end(void **state)
     stand_tell(&s, "api", &e, 1);
     stand_tell(&s, "new", &e, 1);
     assert_int_equal(index_of("api"), api);
-    assert_int_equal(d->list.index, list);
+    assert_int_equal(d->service_list.index, list);
     assert_int_equal(s.woken, 0);
     directory_apply(d, &(struct effect_lookup){.whole = true});
     assert_true(index_of("api") > api);
-    assert_true(d->list.index > list);
+    assert_true(d->service_list.index > list);
     assert_int_equal(s.woken, 1);
 }
 
@@ -243,10 +244,10 @@ static void services_on_a_node_are_found_without_reading_others(void **state)
     on = directory_next_on(on, &stand_b);
     assert_true(bytes_equal_str(on->name, "there"));
     assert_null(directory_next_on(on, &stand_b));
-    assert_int_equal(d->healths[ENDPOINT_HEALTH_PASSING], 2);
-    assert_int_equal(d->healths[ENDPOINT_HEALTH_CRITICAL], 2);
+    assert_int_equal(d->health_counts[ENDPOINT_HEALTH_PASSING], 2);
+    assert_int_equal(d->health_counts[ENDPOINT_HEALTH_CRITICAL], 2);
     stand_tell_gone(&s, "there");
-    assert_int_equal(d->healths[ENDPOINT_HEALTH_CRITICAL], 1);
+    assert_int_equal(d->health_counts[ENDPOINT_HEALTH_CRITICAL], 1);
 }
 
 /* An empty list would wrongly mean that nothing exists. */
@@ -278,7 +279,7 @@ static void unknown_names_are_forgotten(void **state)
         (void)index_of(name);
     }
     assert_true(d->gone_n <= DIRECTORY_GONE_MAX + 2);
-    assert_true(w.on == directory_resource(d, bytes_str("waited-for")));
+    assert_true(w.watched == directory_resource(d, bytes_str("waited-for")));
     directory_unwatch(&w);
 }
 

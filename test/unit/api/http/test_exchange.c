@@ -54,7 +54,7 @@ static void up_to_date_client_blocks_until_the_next_change(void **state)
              (unsigned long long)s.x.response.index);
     assert_int_equal(stand_get(&s, target), 0);
     assert_int_equal(s.x.state, EXCHANGE_PARKED);
-    assert_int_equal(s.x.until_us, s.hub.now_us + 30 * KITH_SEC);
+    assert_int_equal(s.x.deadline_us, s.hub.now_us + 30 * KITH_SEC);
     uint64_t before = s.x.response.resource->index;
 
     e.port = 9;
@@ -69,12 +69,12 @@ static void blocking_query_times_out(void **state)
 {
     (void)state;
     assert_int_equal(stand_get(&s, "/v1/health/service/none?index=1000"), 0);
-    assert_int_equal(s.x.until_us, s.hub.now_us + EXCHANGE_WAIT_US);
+    assert_int_equal(s.x.deadline_us, s.hub.now_us + EXCHANGE_WAIT_US);
     assert_int_equal(stand_resume(&s), 200); /* nothing has come */
     assert_int_equal(stand_count(&s), 0);
     assert_int_equal(s.x.response.index, 1000);
     assert_int_equal(stand_get(&s, "/v1/health/service/none?index=1000&wait=9h"), 0);
-    assert_int_equal(s.x.until_us, s.hub.now_us + EXCHANGE_WAIT_MAX_US);
+    assert_int_equal(s.x.deadline_us, s.hub.now_us + EXCHANGE_WAIT_MAX_US);
     assert_int_equal(stand_get(&s, "/v1/health/service/none?index=x"), 400);
     assert_int_equal(stand_get(&s, "/v1/health/service/none?index=1000&wait=soon"), 400);
 }
@@ -125,7 +125,7 @@ static void changes_need_the_token_with_any_method(void **state)
 
 static unsigned from_afar(const char *method, const char *target, const char *token, bool secure)
 {
-    struct exchange x = {.hub = &s.hub, .secure = secure, .method = route_method(method)};
+    struct exchange x = {.hub = &s.hub, .secure = secure, .method = route_parse_method(method)};
 
     if (token)
         x.token = bytes_str(token);
@@ -220,7 +220,7 @@ static void a_long_answer_lets_others_be_served_in_between(void **state)
         struct exchange other;
 
         assert_int_equal(s.x.state, EXCHANGE_WRITING);
-        assert_true(s.x.until_us <= s.hub.now_us);
+        assert_true(s.x.deadline_us <= s.hub.now_us);
         ask_beside(&other, "/api/v1/members");
         assert_int_equal(other.response.status, 200);
         exchange_deinit(&other);
@@ -275,7 +275,7 @@ static void one_long_answer_is_written_at_a_time(void **state)
     exchange_resume(&second);
     assert_int_equal(second.state, EXCHANGE_WRITING);
     assert_int_equal(second.response.body.len, 1); /* its begin */
-    assert_true(second.until_us > s.hub.now_us);
+    assert_true(second.deadline_us > s.hub.now_us);
     while (stand_resume(&s) == 0)
         ;
     exchange_resume(&second);

@@ -109,7 +109,7 @@ static void only_subscribed_changes_wake_the_stream(void **state)
 
     follow("/api/v1/changes?service=web&service=none&after=now");
     assert_string_equal(next(), "nothing");
-    http_stream_sleep(stream, &owner);
+    http_stream_watch(stream, &owner);
     tell("api", 3);
     stand_tell_member(&s, &stand_b, MEMBER_STATE_DEAD, "b");
     assert_int_equal(s.woken, 0);
@@ -117,12 +117,12 @@ static void only_subscribed_changes_wake_the_stream(void **state)
     tell("none", 4);
     assert_int_equal(s.woken, 1);
     assert_string_equal(next(), "service none");
-    http_stream_sleep(stream, &owner); /* still waiting for the other one */
+    http_stream_watch(stream, &owner); /* still waiting for the other one */
     tell("web", 5);
     assert_int_equal(s.woken, 2);
     assert_string_equal(next(), "service web");
     follow("/api/v1/changes?members&after=now");
-    http_stream_sleep(stream, &owner);
+    http_stream_watch(stream, &owner);
     tell("web", 6);
     assert_int_equal(s.woken, 2);
     stand_tell_member(&s, &stand_b, MEMBER_STATE_ALIVE, "b");

@@ -160,10 +160,10 @@ static void names_are_cut_at_the_separator(void **state)
     };
 
     for (unsigned i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
-        assert_true(
-            bytes_equal_str(key_cache_fold(bytes_str(cases[i].name), bytes_str(cases[i].prefix),
-                                           bytes_str(cases[i].separator)),
-                            cases[i].folded));
+        assert_true(bytes_equal_str(key_cache_truncate_name(bytes_str(cases[i].name),
+                                                            bytes_str(cases[i].prefix),
+                                                            bytes_str(cases[i].separator)),
+                                    cases[i].folded));
 }
 
 static void sessions_come_and_go(void **state)
@@ -177,13 +177,13 @@ static void sessions_come_and_go(void **state)
     assert_int_equal(key_cache_view_resource(&s, KEY_CACHE_NODE, of, none)->index, before);
     tell_session(1, 9, false);
     assert_true(key_cache_view_resource(&s, KEY_CACHE_NODE, of, none)->index > before);
-    assert_non_null(key_cache_session(&s, &one));
+    assert_non_null(key_cache_find_session(&s, &one));
     uint64_t all = s.all_sessions.index;
 
     tell_session(1, 9, false);
     assert_int_equal(s.all_sessions.index, all);
     tell_session(1, 9, true);
-    assert_null(key_cache_session(&s, &one));
+    assert_null(key_cache_find_session(&s, &one));
     assert_true(s.all_sessions.index > all);
 }
 
@@ -202,7 +202,7 @@ static void resync_replaces_all_entries(void **state)
     assert_non_null(key_cache_find(&s, bytes_str("b")));
     assert_null(key_cache_first_session(&s));
     assert_true(s.ready);
-    assert_int_equal(s.number, 8);
+    assert_int_equal(s.applied_seq, 8);
 }
 
 static void memory_for_absent_keys_is_bounded(void **state)
@@ -216,7 +216,7 @@ static void memory_for_absent_keys_is_bounded(void **state)
     for (unsigned i = 0; i < 2 * KEY_CACHE_VIEWS_MAX; i++)
         (void)index_of(KEY_CACHE_TREE, arena_printf(&mem, "t%u", i), "");
     assert_true(s.views_n <= KEY_CACHE_VIEWS_MAX);
-    assert_non_null(w.on);
+    assert_non_null(w.watched);
     for (unsigned i = 0; i < 2 * KEY_CACHE_GONE_MAX; i++) {
         put(arena_printf(&mem, "k%u", i), "", i);
         lose(arena_printf(&mem, "k%u", i));

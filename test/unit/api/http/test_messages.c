@@ -77,7 +77,7 @@ static void messages_come_in_their_order(void **state)
     uint64_t number = subscribe("/api/v1/messages?pattern=news&pattern=a.*");
     int owner;
 
-    http_stream_sleep(stream, &owner);
+    http_stream_watch(stream, &owner);
     deliver(number, "one", 0);
     assert_int_equal(s.woken, 1);
     deliver(number, "two", 0);
@@ -143,7 +143,7 @@ static void a_lease_is_renewed_in_time(void **state)
 
     assert_true(due_us > s.hub.now_us);
     s.hub.now_us = due_us;
-    messages_run(&s.messages);
+    messages_renew_leases(&s.messages);
     assert_true(messages_deadline(&s.messages) > due_us);
 }
 

@@ -27,7 +27,7 @@ static int find(struct route_match *m, const char *method, const char *path)
     struct target t;
 
     assert_int_equal(target_parse(&t, bytes_str(path), &mem), 0);
-    int r = route_find(m, tables, route_method(method), &t);
+    int r = route_find(m, tables, route_parse_method(method), &t);
 
     assert_int_equal(m->route != NULL, r == 0);
     arena_deinit(&mem); /* only counts and pointers are checked after this */
@@ -66,10 +66,10 @@ static void wrong_method_returns_the_allowed_methods(void **state)
     struct route_match m;
     struct buf allow = {0};
 
-    assert_int_equal(find(&m, "POST", "/v1/kv/all"), ROUTE_METHOD);
-    route_allow(&allow, m.methods);
+    assert_int_equal(find(&m, "POST", "/v1/kv/all"), ROUTE_WRONG_METHOD);
+    route_format_methods(&allow, m.methods);
     assert_string_equal(buf_cstr(&allow), "GET, HEAD, PUT, DELETE");
-    assert_int_equal(find(&m, "BREW", "/v1/kv/all"), ROUTE_METHOD);
+    assert_int_equal(find(&m, "BREW", "/v1/kv/all"), ROUTE_WRONG_METHOD);
     buf_deinit(&allow);
 }
 

@@ -47,9 +47,9 @@ static void print_route(struct buf *out, const struct route *route)
     struct access_rule need;
 
     buf_printf(out, "%s ", route->path);
-    route_allow(out, route->methods);
+    route_format_methods(out, route->methods);
     buf_printf(out, "; %s; ", effects[route->effect]);
-    if (route_needs(&need, &match, bytes_str("HOST")))
+    if (route_get_permission(&need, &match, bytes_str("HOST")))
         access_print_rule(out, &need);
     else
         buf_str(out, "none");

@@ -18,7 +18,7 @@ static void session_is_valid_until_it_expires(void **state)
     (void)state;
     struct buf value = {0};
 
-    session_value(&value, TOKEN, NOW + KITH_MIN);
+    session_write_cookie(&value, TOKEN, NOW + KITH_MIN);
     assert_true(holds(buf_cstr(&value), TOKEN, NOW));
     assert_true(holds(buf_cstr(&value), TOKEN, NOW + KITH_MIN - 1));
     assert_false(holds(buf_cstr(&value), TOKEN, NOW + KITH_MIN));
@@ -30,7 +30,7 @@ static void changing_the_token_invalidates_the_session(void **state)
     (void)state;
     struct buf value = {0};
 
-    session_value(&value, TOKEN, NOW + KITH_MIN);
+    session_write_cookie(&value, TOKEN, NOW + KITH_MIN);
     assert_false(holds(buf_cstr(&value), bytes_str("another-long-secret"), NOW));
     assert_false(holds(buf_cstr(&value), (struct bytes){0}, NOW));
     buf_deinit(&value);
@@ -42,7 +42,7 @@ static void any_modified_character_invalidates_the_session(void **state)
     (void)state;
     struct buf value = {0};
 
-    session_value(&value, TOKEN, NOW + KITH_MIN);
+    session_write_cookie(&value, TOKEN, NOW + KITH_MIN);
     for (size_t i = 0; i < value.len; i++) {
         uint8_t was = value.data[i];
 
@@ -69,8 +69,8 @@ static void cookie_name_differs_per_peer(void **state)
     (void)state;
     char a[SESSION_NAME_SIZE], b[SESSION_NAME_SIZE];
 
-    session_name(a, &(struct ulid){{1}});
-    session_name(b, &(struct ulid){{2}});
+    session_format_name(a, &(struct ulid){{1}});
+    session_format_name(b, &(struct ulid){{2}});
     assert_string_not_equal(a, b);
     assert_int_equal(strlen(a), SESSION_NAME_SIZE - 1);
 }

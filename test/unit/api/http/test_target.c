@@ -27,9 +27,9 @@ static void path_is_split_and_unescaped(void **state)
     assert_true(bytes_equal_str(target_get(&t, "tag"), "x&y"));
     unsigned at = 0;
     struct bytes tag;
-    assert_true(target_each(&t, "tag", &at, &tag) && target_each(&t, "tag", &at, &tag));
+    assert_true(target_next_value(&t, "tag", &at, &tag) && target_next_value(&t, "tag", &at, &tag));
     assert_true(bytes_equal_str(tag, "z 1"));
-    assert_false(target_each(&t, "tag", &at, &tag));
+    assert_false(target_next_value(&t, "tag", &at, &tag));
     uint64_t index;
     assert_int_equal(target_number(&t, "index", &index), 0);
     assert_int_equal(index, 7);

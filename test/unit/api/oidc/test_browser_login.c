@@ -63,8 +63,8 @@ static void only_the_redirect_with_the_right_state_yields_the_code(void **state)
     struct buf why = {0};
     json_t *body = log_in("code=a%2Fb+c", &why);
 
-    assert_string_equal(oidc_text(body, "code"), "a/b c");
-    assert_int_equal(strlen(oidc_text(body, "code_verifier")), 43);
+    assert_string_equal(oidc_get_string(body, "code"), "a/b c");
+    assert_int_equal(strlen(oidc_get_string(body, "code_verifier")), 43);
     assert_int_equal(why.len, 0);
     json_decref(body);
 }

@@ -79,7 +79,7 @@ static void root_url_redirects_to_the_dashboard(void **state)
 static unsigned ask(struct exchange *x, const char *method, const char *target, const char *body)
 {
     x->hub = &s.hub;
-    x->method = route_method(method);
+    x->method = route_parse_method(method);
     if (body)
         buf_str(&x->body, body);
     exchange_begin(x, stand_routes, bytes_str(target));

@@ -66,14 +66,14 @@ static void pages_follow_each_other(void **state)
     assert_int_equal(count("/api/v1/services/api/endpoints?limit=2"), 2);
     assert_int_equal(stand_number(&s, "0/port"), 8001);
     assert_int_equal(stand_number(&s, "1/port"), 8002);
-    assert_non_null(s.x.response.next);
+    assert_non_null(s.x.response.next_cursor);
     snprintf(target, sizeof(target), "/api/v1/services/api/endpoints?limit=2&cursor=%s",
-             s.x.response.next);
+             s.x.response.next_cursor);
     assert_int_equal(count(target), 1);
     assert_int_equal(stand_number(&s, "0/port"), 8003);
-    assert_null(s.x.response.next);
+    assert_null(s.x.response.next_cursor);
     assert_int_equal(count("/api/v1/services/api/endpoints?limit=3"), 3);
-    assert_null(s.x.response.next);
+    assert_null(s.x.response.next_cursor);
 }
 
 /* The item at the cursor may have been removed. The next page still starts after its position. */
@@ -84,7 +84,7 @@ static void page_resumes_after_the_cursor(void **state)
 
     count("/api/v1/services/api/endpoints?limit=1");
     snprintf(target, sizeof(target), "/api/v1/services/api/endpoints?limit=1&cursor=%s",
-             s.x.response.next);
+             s.x.response.next_cursor);
     struct lookup_endpoint left = stand_endpoint(3, &stand_a, ENDPOINT_HEALTH_PASSING);
 
     stand_tell(&s, "api", &left, 1);

@@ -23,7 +23,7 @@ static void metric_names_follow_the_naming_rule(void **state)
     struct arena mem = {0};
     struct buf out = {0};
 
-    metrics_counters(&out, list, sizeof(list) / sizeof(list[0]), &mem);
+    metrics_write_counters(&out, list, sizeof(list) / sizeof(list[0]), &mem);
     assert_string_equal(
         buf_cstr(&out),
         "# HELP kith_gossip_probe_late_seconds gossip.probe_late_us of kith info, see docs/reference/metrics.md.\n"
@@ -61,7 +61,7 @@ static void consul_endpoint_returns_metrics_as_json(void **state)
                                "h_sum 2.5\nh_count 4\n";
     struct buf out = {0};
 
-    metrics_json(&out, bytes_str(text), /* wall_us= */ 1 * KITH_SEC);
+    metrics_write_json(&out, bytes_str(text), /* wall_us= */ 1 * KITH_SEC);
     assert_string_equal(
         buf_cstr(&out),
         "{\"Timestamp\":\"1970-01-01 00:00:01 +0000 UTC\","

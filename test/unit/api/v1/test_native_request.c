@@ -248,7 +248,7 @@ static void polling_stops_when_the_client_disconnects(void **state)
 
     stand_get(&s, "/api/v1/commands/01ARZ3NDEKTSV4RRFFQ69G5FAV?wait=1s");
     assert_int_equal(reply(WIRE_COMMANDS, &commands_struct, &answer), 0);
-    s.x.gone = true;
+    s.x.disconnected = true;
     assert_int_equal(stand_resume(&s), 0);
     assert_int_equal(reply(WIRE_COMMANDS, &commands_struct, &answer), 200);
 }

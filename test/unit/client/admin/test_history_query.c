@@ -45,7 +45,7 @@ static struct history_values find_metric(struct connection *conn, const char *su
     struct history_values found;
 
     assert_int_equal(history_query_find(&found, conn,
-                                        history_query_selector(subject, metric, conn->mem),
+                                        history_parse_selector(subject, metric, conn->mem),
                                         (struct get_history){0}),
                      KITH_DONE);
     return found;

@@ -20,7 +20,7 @@ static void a_request_is_retried_while_the_host_is_busy(void **state)
     stage_start(&s->stage);
     assert_non_null(list_services(s, &status));
     assert_int_equal(status, KITH_DONE);
-    assert_false(s->conn.has_changed);
+    assert_false(s->conn.change_accepted);
     assert_int_equal(staged_count(s, WIRE_GET_SERVICES), 2);
 }
 

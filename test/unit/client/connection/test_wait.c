@@ -28,7 +28,8 @@ static void a_rollback_fails_a_new_version(void **state)
 
     stage_say(&s->stage, WIRE_GET_ROLLOUT, WIRE_ROLLOUT,
               &(struct rollout){.settled = true, .back = bytes_str("it exited")});
-    assert_int_equal(wait_for_web(s, (struct wait){.version = true}, KITH_MIN), KITH_FAILED);
+    assert_int_equal(wait_for_web(s, (struct wait){.fail_on_rollback = true}, KITH_MIN),
+                     KITH_FAILED);
 }
 
 static void a_removed_service_may_become_invisible(void **state)
@@ -36,7 +37,7 @@ static void a_removed_service_may_become_invisible(void **state)
     struct staged *s = *state;
 
     staged_refuse(s, WIRE_GET_ROLLOUT, FAIL_CODE_NOT_ALLOWED);
-    assert_int_equal(wait_for_web(s, (struct wait){.removed = true}, KITH_MIN), KITH_DONE);
+    assert_int_equal(wait_for_web(s, (struct wait){.until_removed = true}, KITH_MIN), KITH_DONE);
 }
 
 static void the_deadline_ends_the_wait(void **state)

@@ -64,11 +64,11 @@ static void a_missing_permission_is_no_failure_but_silence_is(void **state)
     (void)state;
     struct findings f = {0};
 
-    cluster_check_failed(&f, check_named("volumes"),
-                         &(struct failed){.code = FAIL_CODE_NOT_ALLOWED});
+    cluster_check_add_failure(&f, check_named("volumes"),
+                              &(struct failed){.code = FAIL_CODE_NOT_ALLOWED});
     assert_int_equal(f.items[0].level, FINDING_SKIPPED);
-    cluster_check_failed(&f, check_named("volumes"), NULL);
-    json_t *json = findings_json(&f);
+    cluster_check_add_failure(&f, check_named("volumes"), NULL);
+    json_t *json = findings_to_json(&f);
 
     assert_true(json_is_false(json_object_get(json, "ok")));
     assert_int_equal(json_array_size(json_object_get(json, "checks")), 2);

@@ -10,7 +10,7 @@
 
 static enum probe_result diagnose(enum kith_client_result result, struct client_status seen)
 {
-    struct probe_peer p = {.addr = "/no/such/socket", .seen = seen};
+    struct probe_peer p = {.addr = "/no/such/socket", .status = seen};
 
     peer_probe_diagnose(&p, result, "", /* insecure= */ false);
     return p.result;
@@ -32,8 +32,8 @@ static void a_failure_is_classified_by_how_far_the_client_got(void **state)
         diagnose(KITH_CLIENT_REFUSED, (struct client_status){.stage = CLIENT_RESPONDED}),
         PROBE_NOT_ADMITTED);
     assert_int_equal(
-        diagnose(KITH_CLIENT_REFUSED,
-                 (struct client_status){.stage = CLIENT_RESPONDED, .frame_problem = FRAME_PROTO}),
+        diagnose(KITH_CLIENT_REFUSED, (struct client_status){.stage = CLIENT_RESPONDED,
+                                                             .frame_problem = FRAME_BAD_PROTO}),
         PROBE_VERSION);
 }
 

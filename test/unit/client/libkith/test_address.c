@@ -6,7 +6,7 @@ static void becomes(const char *text, const char *uri)
 {
     struct buf out = {0};
 
-    assert_int_equal(address_uri(&out, bytes_str(text)), 0);
+    assert_int_equal(address_to_uri(&out, bytes_str(text)), 0);
     assert_string_equal(buf_cstr(&out), uri);
     buf_deinit(&out);
 }
@@ -15,7 +15,7 @@ static void is_none(const char *text)
 {
     struct buf out = {0};
 
-    if (address_uri(&out, bytes_str(text)) != ADDRESS_BAD)
+    if (address_to_uri(&out, bytes_str(text)) != ADDRESS_BAD)
         fail_msg("'%s' became %s", text, buf_cstr(&out));
     buf_deinit(&out);
 }

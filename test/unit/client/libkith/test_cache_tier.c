@@ -84,7 +84,7 @@ static void hottest_keys_are_reported(void **state)
         for (int times = key < 50 ? 100 : 1; times; times--)
             get(t, key, out);
     }
-    tier_hottest(t, 50, count_hot, told);
+    tier_visit_hottest(t, 50, count_hot, told);
     assert_int_equal(told[0], 50);
     assert_true(told[1] >= 45);
     tier_free(t);

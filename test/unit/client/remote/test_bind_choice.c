@@ -14,7 +14,7 @@ static void check(uint32_t addresses_n, const char *member, const char *ranges,
                                 {second, addresses_n, "198.51.100.2", NULL}};
     struct arena mem = {0};
 
-    bind_choice(hosts, 2, ranges, &mem);
+    bind_choice_assign(hosts, 2, ranges, &mem);
     assert_string_equal(hosts[1].chosen ? hosts[1].chosen : "none", expected);
     if (member)
         assert_string_equal(hosts[0].chosen, member);

@@ -5,7 +5,7 @@
 static struct host_state with_service(const char *desired, int count, int healthy,
                                       struct arena *mem)
 {
-    return host_facts_state(
+    return host_facts_parse_state(
         bytes_str(arena_printf(
             mem,
             "Welcome\nstatus=installed\nbuild=ab\ninfo={\"id\":\"A\",\"cluster\":\"C\"}\n"
@@ -27,17 +27,17 @@ static void a_member_and_its_services(void **state)
     assert_string_equal(whole.cluster, "C");
     assert_string_equal(whole.self->address, "fd00::1");
     assert_int_equal(whole.self->port, 6488);
-    assert_non_null(host_facts_degraded(&whole, &less));
-    assert_null(host_facts_degraded(&less, &less));
-    assert_null(host_facts_degraded(&whole, &scaled));
-    assert_null(host_facts_degraded(&whole, &stopped));
+    assert_non_null(host_facts_find_degraded(&whole, &less));
+    assert_null(host_facts_find_degraded(&less, &less));
+    assert_null(host_facts_find_degraded(&whole, &scaled));
+    assert_null(host_facts_find_degraded(&whole, &stopped));
     arena_deinit(&mem);
 }
 
 static void an_installation_that_failed(void **state)
 {
     struct arena mem = {0};
-    struct host_state s = host_facts_state(
+    struct host_state s = host_facts_parse_state(
         bytes_str("status=half-configured\nbuild=ab\ntoken_cluster=C\ninfo=\n"), &mem);
 
     (void)state;

@@ -44,7 +44,7 @@ static struct log *write_log(struct forgery how)
     struct audit_chain chain = {0};
     struct buf note = {0};
 
-    audit_head_pair(&l->pair, bytes_str(how.secret ? how.secret : "the host's"), &node);
+    audit_head_derive_keys(&l->pair, bytes_str(how.secret ? how.secret : "the host's"), &node);
     for (uint64_t n = 1; n <= LINES; n++) {
         struct audit_entry e = {.wall_ms = 1000 * (int64_t)n,
                                 .node = node,
@@ -95,7 +95,7 @@ static uint64_t first_bad(const struct log *l, const struct log *true_one)
             audit_check_line(&c, line);
     }
     audit_check_end(&c);
-    uint64_t bad = c.bad;
+    uint64_t bad = c.bad_line;
 
     snprintf(said, sizeof(said), "%s", buf_cstr(&c.why));
     audit_check_deinit(&c);

@@ -24,7 +24,7 @@ static void write_log(struct buf *lines, struct buf *heads, uint8_t host, unsign
             n <= kept ? lines : &lost, &chain,
             &(struct audit_entry){
                 .wall_ms = n, .node = node, .host = bytes_str("h"), .verb = bytes_str("scale")});
-    audit_head_pair(&pair, bytes_str("secret"), &node);
+    audit_head_derive_keys(&pair, bytes_str("secret"), &node);
     if (heads)
         audit_head_write(heads, &node, &chain, 10, &pair);
     buf_deinit(&lost);
@@ -33,7 +33,7 @@ static void write_log(struct buf *lines, struct buf *heads, uint8_t host, unsign
 static void each_log_of_an_export_gets_its_own_verdict(void **state)
 {
     (void)state;
-    struct audit_verifier v = {.mixed = true, .on_uncovered = count_uncovered};
+    struct audit_verifier v = {.multi_host = true, .on_uncovered = count_uncovered};
     struct buf lines = {0}, heads = {0};
 
     write_log(&lines, &heads, 1, 5);

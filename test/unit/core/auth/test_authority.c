@@ -207,7 +207,7 @@ static void draw_name(struct buf *out, struct rng *rng)
 static bool each_below(enum access_right right, char *name, size_t len)
 {
     bool all =
-        authority_allows(&who, right, authority_one(OBJECT_KIND_KEY, bytes_of(name, len)), NULL);
+        authority_allows(&who, right, authority_object(OBJECT_KIND_KEY, bytes_of(name, len)), NULL);
 
     for (char c = 'a'; c <= 'c' && all && len < 4; c++) {
         name[len] = c;

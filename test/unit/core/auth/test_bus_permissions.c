@@ -44,7 +44,7 @@ static struct bus_permissions rights_with(const char *named)
 
     if (named)
         assert_null(access_read_object(&object, bytes_str(named)));
-    bus_permissions_find(&r, &who, &object, named != NULL, &mem);
+    bus_permissions_build(&r, &who, &object, named != NULL, &mem);
     return r;
 }
 
@@ -84,8 +84,8 @@ static void whole_token_rules_need_no_explicit_subjects(void **state)
     assert_string_equal(text_of(r.publish.allow), "orders.> orders");
     assert_string_equal(text_of(r.publish.deny), "orders.cards.> orders.cards");
     assert_string_equal(text_of(r.subscribe.allow), "orders.> orders prices");
-    assert_string_equal(text_of(r.read), "ORDERS");
-    assert_string_equal(text_of(r.seen), "ORDERS mail");
+    assert_string_equal(text_of(r.readable_streams), "ORDERS");
+    assert_string_equal(text_of(r.visible_streams), "ORDERS mail");
 }
 
 static void rules_without_a_nats_wildcard_are_granted_by_name(void **state)
@@ -94,8 +94,8 @@ static void rules_without_a_nats_wildcard_are_granted_by_name(void **state)
     add_role("write topic:* read stream:shop-* deny stream:shop-pay");
     assert_string_equal(text_of(rights_with(NULL).publish.allow), "");
     assert_string_equal(text_of(rights_with("topic:a.b").publish.allow), "a.> a");
-    assert_string_equal(text_of(rights_with("stream:shop-mail").read), "shop-mail");
-    assert_string_equal(text_of(rights_with("stream:shop-pay").seen), "");
+    assert_string_equal(text_of(rights_with("stream:shop-mail").readable_streams), "shop-mail");
+    assert_string_equal(text_of(rights_with("stream:shop-pay").visible_streams), "");
     assert_string_equal(text_of(rights_with("topic:$JS.API.INFO").publish.allow), "");
     assert_string_equal(text_of(rights_with("topic:_INBOX.x").subscribe.allow), "");
     assert_string_equal(text_of(rights_with("topic:later.x").publish.allow), "");
@@ -107,13 +107,13 @@ static void all_subjects_need_permission_to_read_all_messages(void **state)
     (void)state;
     add_role("read *");
     assert_string_equal(text_of(rights_with(NULL).subscribe.allow), ">");
-    assert_string_equal(text_of(rights_with(NULL).read), "*");
+    assert_string_equal(text_of(rights_with(NULL).readable_streams), "*");
     add_role("run *");
     assert_true(rights_with(NULL).all);
     add_role("deny stream:BANK");
     assert_false(rights_with(NULL).all);
     assert_string_equal(text_of(rights_with(NULL).subscribe.allow), "");
-    assert_string_equal(text_of(rights_with(NULL).read), "");
+    assert_string_equal(text_of(rights_with(NULL).readable_streams), "");
 }
 
 static void very_many_rules_give_only_what_is_named(void **state)
@@ -135,7 +135,7 @@ static const char *const subjects[] = {"a",     "ab",     "b",     "a.a",    "a.
 
 static void check(const struct bus_permissions *r, const char *subject, bool named, uint64_t seed)
 {
-    struct access_object on = authority_one(OBJECT_KIND_TOPIC, bytes_str(subject));
+    struct access_object on = authority_object(OBJECT_KIND_TOPIC, bytes_str(subject));
     bool writes = authority_allows(&who, ACCESS_RIGHT_WRITE, on, NULL),
          reads = authority_allows(&who, ACCESS_RIGHT_READ, on, NULL);
     bool publishes = r->all || nats_allows(r->publish, subject);

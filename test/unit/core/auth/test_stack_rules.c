@@ -25,7 +25,7 @@ static bool may_run(const char *granted, const char *denied, const char *what)
     stack_row_encode(&owner, &(struct stack_row){.name = bytes_str("shop")});
     rolebook_apply_row(&book, TABLE_ID_ROLE, role.name, buf_bytes(&role_value));
     rolebook_apply_row(&book, TABLE_ID_STACK, bytes_str("sshop-db"), buf_bytes(&owner));
-    assert_true(rolebook_subject(&book, role.name, &role.name, 1, &who));
+    assert_true(rolebook_make_subject(&book, role.name, &role.name, 1, &who));
     bool allowed = authority_allows(&who, ACCESS_RIGHT_RUN, object(what), /* why= */ NULL);
 
     rolebook_deinit(&book);

@@ -16,11 +16,11 @@ static void ten_retries_per_second_accumulate(void **state)
     (void)state;
     uint64_t budget = 0;
 
-    assert_int_equal(taken(&budget, 5), BUDGET_PER_S * BUDGET_SAVED_S);
+    assert_int_equal(taken(&budget, 5), BUDGET_PER_S * BUDGET_WINDOW_S);
     assert_int_equal(taken(&budget, 5 + 1000), BUDGET_PER_S);
     assert_int_equal(taken(&budget, 5 + 1000 + 99), 0);
     assert_int_equal(taken(&budget, 5 + 1000 + 100), 1);
-    assert_int_equal(taken(&budget, 3600000), BUDGET_PER_S * BUDGET_SAVED_S);
+    assert_int_equal(taken(&budget, 3600000), BUDGET_PER_S * BUDGET_WINDOW_S);
 }
 
 static void a_fifth_of_the_requests_may_be_sent_again(void **state)
@@ -30,7 +30,7 @@ static void a_fifth_of_the_requests_may_be_sent_again(void **state)
 
     taken(&budget, 0);
     for (int i = 0; i < 100; i++)
-        budget = budget_after_request(budget, 0);
+        budget = budget_add_request(budget, 0);
     assert_int_equal(taken(&budget, 0), 100 / BUDGET_RETRY_RATIO);
 }
 

@@ -22,14 +22,14 @@ static void requests_in_flight_are_counted(void **state)
 {
     struct ledger *l = new_ledger(state);
 
-    ledger_begin(l, 5, 0);
-    ledger_end(l, 5, 1, 1000, true);
+    ledger_begin_request(l, 5, 0);
+    ledger_end_request(l, 5, 1, 1000, true);
     uint64_t one = ledger_get(l, 5, 1, 100).cost;
 
-    ledger_begin(l, 5, 1);
+    ledger_begin_request(l, 5, 1);
     assert_int_equal(ledger_get(l, 5, 1, 100).cost, 2 * one);
-    ledger_cancel(l, 5);
-    ledger_cancel(l, 5); /* as in a child of fork() */
+    ledger_cancel_request(l, 5);
+    ledger_cancel_request(l, 5); /* as in a child of fork() */
     assert_int_equal(ledger_get(l, 5, 1, 100).cost, one);
     test_free(l);
 }
@@ -38,12 +38,12 @@ static void fast_failing_endpoint_is_not_preferred(void **state)
 {
     struct ledger *l = new_ledger(state);
 
-    ledger_begin(l, 5, 0);
-    ledger_end(l, 5, 1, 300, false);
+    ledger_begin_request(l, 5, 0);
+    ledger_end_request(l, 5, 1, 300, false);
     assert_true(ledger_get(l, 5, 1, 100).cost >= EWMA_ERROR_US);
     assert_false(ledger_get(l, 5, 1, 100).ejected);
     for (int i = 0; i < 4; i++)
-        ledger_end(l, 5, 1, 300, false);
+        ledger_end_request(l, 5, 1, 300, false);
     assert_true(ledger_get(l, 5, 1, 100).ejected);
     test_free(l);
 }
@@ -54,15 +54,15 @@ static void unused_entries_are_evicted(void **state)
     unsigned known = 0;
 
     for (uint64_t e = 1; e <= 10 * LEDGER_ENTRIES; e++) {
-        ledger_begin(l, e, 0);
-        ledger_end(l, e, 0, 70000, true);
+        ledger_begin_request(l, e, 0);
+        ledger_end_request(l, e, 0, 70000, true);
     }
     for (uint64_t e = 1; e <= 10 * LEDGER_ENTRIES; e++)
         known += ledger_get(l, e, 0, 100).cost > 1000;
     assert_in_range(known, LEDGER_ENTRIES * 9 / 10, LEDGER_ENTRIES);
     for (uint64_t e = UINT64_C(1) << 40; known && e < (UINT64_C(1) << 40) + 100; e++) {
-        ledger_begin(l, e, LEDGER_IDLE_MS);
-        ledger_end(l, e, LEDGER_IDLE_MS, 70000, true);
+        ledger_begin_request(l, e, LEDGER_IDLE_MS);
+        ledger_end_request(l, e, LEDGER_IDLE_MS, 70000, true);
         assert_true(ledger_get(l, e, LEDGER_IDLE_MS, 100).cost > 1000);
     }
     test_free(l);
@@ -105,8 +105,8 @@ static void receive(struct play *p, uint64_t now_us)
             i++;
             continue;
         }
-        ledger_end(p->ledgers[a->client], 1 + a->server, (uint32_t)(a->at_us / 1000),
-                   (uint32_t)a->took_us, true);
+        ledger_end_request(p->ledgers[a->client], 1 + a->server, (uint32_t)(a->at_us / 1000),
+                           (uint32_t)a->took_us, true);
         *a = p->under_way[--p->under_way_n];
     }
 }
@@ -139,7 +139,7 @@ static uint64_t p99_us(struct play *p, bool slow)
         uint32_t i = balancer_pick(SERVERS, ask, p, &rng);
         struct server *s = &p->servers[i];
 
-        ledger_begin(p->ledgers[p->client], 1 + i, p->now_ms);
+        ledger_begin_request(p->ledgers[p->client], 1 + i, p->now_ms);
         s->free_us = (s->free_us > now_us ? s->free_us : now_us) + s->takes_us;
         p->took_us[n] = s->free_us - now_us;
         p->under_way[p->under_way_n++] = (struct answer){

@@ -777,7 +777,7 @@ void pool_disks_task(struct node *n, const struct effect_data_backup *e)
     const struct volumes *all = &n->control->context.catalog.volumes;
     const struct volume *first = copy_set_first(all, &order.pool.set);
 
-    task->decision = all->number;
+    task->decision = all->sequence;
     task->moves = first && !ulid_is_zero(&first->pool.superseded);
     bool copies = task->from || order.pool.task == POOL_TASK_PREPARE;
 

@@ -126,7 +126,7 @@ static void start(struct node *n, const struct effect_start *e)
     if (n->world->pools)
         answer.event.started.data = pool_disks_directory(n, e);
     else
-        wrong = sim_data_dirs_start(n->world->data_dirs, n->index, e, &answer.event.started);
+        wrong = sim_data_dirs_on_start(n->world->data_dirs, n->index, e, &answer.event.started);
     if (wrong)
         world_say(n->world, "WRONG %s", wrong);
     p->instance = e->instance;

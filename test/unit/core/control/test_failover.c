@@ -276,11 +276,11 @@ static void test_leaving_host_hands_over_its_instances_first(void **state)
     control_leave(w->nodes[host].control, &t);
     world_finish(&w->nodes[host], &t);
     for (kith_time until_us = w->now_us + 20 * KITH_SEC; w->now_us < until_us; world_step(w)) {
-        assert_true(service_serving(&w->nodes[other].control->context.catalog,
-                                    world_service(w, other, "redis")) == 1);
+        assert_true(service_count_serving(&w->nodes[other].control->context.catalog,
+                                          world_service(w, other, "redis")) == 1);
         assert_true(world_healthy(w, other, "api") >= 3);
     }
-    assert_true(control_idle(w->nodes[host].control));
+    assert_true(control_is_idle(w->nodes[host].control));
     assert_int_equal(world_running(w, "redis"), 1);
     assert_int_equal(world_running(w, "api"), 3);
     world_free(w);

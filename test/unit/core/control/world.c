@@ -106,7 +106,7 @@ static void catch_up(struct node *n, uint64_t unused)
 {
     (void)unused;
     if (n->up)
-        control_caught_up(n->control);
+        control_on_caught_up(n->control);
 }
 
 static void repair(struct node *to, const struct node *from)
@@ -154,7 +154,7 @@ static struct turn turn_of(struct node *n)
 struct turn world_begin(struct node *n)
 {
     effects_reset(&n->out);
-    state_clock(n->state, n->world->now_us, 0);
+    state_begin_step(n->state, n->world->now_us, 0);
     return turn_of(n);
 }
 
@@ -168,16 +168,16 @@ static void settle(struct node *n, struct turn *t)
 
         for (size_t k = 0; k < count; k++) {
             struct member before;
-            bool changed = members_changed(n->members, rows[k], t->wall_us, &before);
+            bool changed = members_apply_row(n->members, rows[k], t->wall_us, &before);
 
-            control_changed(n->control, t, rows[k], changed ? &before : NULL);
+            control_on_row(n->control, t, rows[k], changed ? &before : NULL);
         }
         struct member before;
 
         while (members_expire(n->members, t->wall_us, &before))
-            control_changed(n->control, t,
-                            state_get(n->state, TABLE_ID_MEMBER, ulid_bytes(&before.id)), &before);
-        more = control_settle(n->control, t);
+            control_on_row(n->control, t,
+                           state_get(n->state, TABLE_ID_MEMBER, ulid_bytes(&before.id)), &before);
+        more = control_reconcile(n->control, t);
     } while (more);
     control_publish_changes(n->control, t);
 }
@@ -255,7 +255,7 @@ void world_send(struct node *n)
         } else if (e->kind == EFFECT_STORE) {
             for (uint32_t j = 0; j < e->store.writes_n; j++)
                 write_disk(n, &e->store.writes[j]);
-            state_stored(n->state, e->store.token);
+            state_on_stored(n->state, e->store.token);
         } else if (e->kind == EFFECT_REPLY) {
             take_reply(n, e);
         } else if (e->kind == EFFECT_SEND) {
@@ -304,40 +304,40 @@ static void take_event(struct node *n, struct turn *t, struct pending *p)
     switch (p->event.kind) {
     case EVENT_CLAIMED:
         p->event.claimed.ports = p->ports;
-        control_claimed(n->control, t, &p->event.claimed);
+        control_on_ports_reserved(n->control, t, &p->event.claimed);
         break;
     case EVENT_STARTED:
-        control_started(n->control, t, &p->event.started);
+        control_on_started(n->control, t, &p->event.started);
         break;
     case EVENT_EXITED:
-        control_exited(n->control, t, &p->event.exited);
+        control_on_exited(n->control, t, &p->event.exited);
         break;
     case EVENT_CHECKED:
-        control_checked(n->control, t, &p->event.checked);
+        control_on_check_result(n->control, t, &p->event.checked);
         break;
     case EVENT_DATA_MOVED:
-        control_data_moved(n->control, t, &p->event.data_moved);
+        control_on_data_moved(n->control, t, &p->event.data_moved);
         break;
     case EVENT_SIZED:
-        control_sized(n->control, t, &p->event.sized);
+        control_on_disk_usage(n->control, t, &p->event.sized);
         break;
     case EVENT_LOG_READ:
-        control_log_read(n->control, t, &p->event.log_read);
+        control_on_log_read(n->control, t, &p->event.log_read);
         break;
     case EVENT_ZONE_READ:
-        control_zone_read(n->control, t, &p->event.zone_read);
+        control_on_timezone(n->control, t, &p->event.zone_read);
         break;
     case EVENT_NETWORK:
-        control_network(n->control, t, &p->event);
+        control_on_network_event(n->control, t, &p->event);
         break;
     case EVENT_ACME:
     case EVENT_TELEMETRY:
     case EVENT_REMEDIATED:
     case EVENT_NOTIFIED:
-        control_action_done(n->control, t, &p->event);
+        control_on_action_done(n->control, t, &p->event);
         break;
     case EVENT_HISTORY_READ:
-        control_history_read(n->control, t, &p->event.history_read);
+        control_on_history_read(n->control, t, &p->event.history_read);
         break;
     default:
         break;
@@ -416,7 +416,7 @@ void world_step(struct world *w)
         w->now_us = deadline_us > w->now_us ? deadline_us : w->now_us;
         struct turn t = world_begin(due);
 
-        control_time(due->control, &t);
+        control_on_timer(due->control, &t);
         world_finish(due, &t);
     } else {
         w->now_us += 10 * KITH_SEC;

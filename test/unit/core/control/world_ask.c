@@ -265,7 +265,7 @@ uint32_t world_healthy(struct world *w, unsigned node, const char *service)
 {
     const struct service *s = world_service(w, node, service);
 
-    return s ? service_serving(&w->nodes[node].control->context.catalog, s) : 0;
+    return s ? service_count_serving(&w->nodes[node].control->context.catalog, s) : 0;
 }
 
 uint32_t world_running_on(struct world *w, unsigned node, const char *service)

@@ -73,7 +73,7 @@ static void load_disk(struct node *n, struct event_start *start, struct arena *m
              row = state_next(n->state, row, all)) {
             struct member before;
 
-            (void)members_changed(n->members, row, n->world->now_us, &before);
+            (void)members_apply_row(n->members, row, n->world->now_us, &before);
         }
     }
     members_finish_load(n->members, n->world->now_us);
@@ -143,7 +143,7 @@ static void boot(struct node *n)
     t = world_begin(n);
     control_start(n->control, &t, &start);
     if (!n->world->repairs)
-        control_caught_up(n->control);
+        control_on_caught_up(n->control);
     world_finish(n, &t);
     arena_deinit(&mem);
 }
@@ -358,7 +358,7 @@ void world_shut_down(struct world *w, unsigned node)
 
     control_leave(n->control, &t);
     world_finish(n, &t);
-    world_until(w, control_idle(n->control), KITH_MIN);
+    world_until(w, control_is_idle(n->control), KITH_MIN);
     t = world_begin(n);
     write_member(n, /* left= */ true, /* back_us= */ 0);
     world_finish(n, &t);

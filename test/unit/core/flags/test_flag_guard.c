@@ -40,7 +40,7 @@ static unsigned play(uint64_t seed, struct service old, struct service new, unsi
                     .took_us = s->took_us ? s->took_us + rng_u64(&rng) % s->took_us : 0});
         }
         buf_reset(&why);
-        if (flag_guard(&arms[1], &arms[0], &why) == FLAG_VERDICT_WORSE)
+        if (flag_guard_compare(&arms[1], &arms[0], &why) == FLAG_VERDICT_WORSE)
             return look;
     }
     return 0;
@@ -91,11 +91,11 @@ static void test_counts_of_any_size_are_evaluated(void **state)
     struct flag_tally worse = {.requests = UINT64_MAX / 20, .errors = UINT64_MAX / 1000};
     struct flag_tally few = {.requests = 4, .errors = 4}, empty = {0};
 
-    assert_int_equal(flag_guard(&worse, &many, &why), FLAG_VERDICT_WORSE);
-    assert_int_equal(flag_guard(&many, &many, &why), FLAG_VERDICT_FINE);
-    assert_int_equal(flag_guard(&few, &(struct flag_tally){.requests = 100}, &why),
+    assert_int_equal(flag_guard_compare(&worse, &many, &why), FLAG_VERDICT_WORSE);
+    assert_int_equal(flag_guard_compare(&many, &many, &why), FLAG_VERDICT_FINE);
+    assert_int_equal(flag_guard_compare(&few, &(struct flag_tally){.requests = 100}, &why),
                      FLAG_VERDICT_DOUBTFUL);
-    assert_int_equal(flag_guard(&few, &empty, &why), FLAG_VERDICT_FINE);
+    assert_int_equal(flag_guard_compare(&few, &empty, &why), FLAG_VERDICT_FINE);
     flag_tally_decay(&worse);
     assert_int_equal(worse.errors, UINT64_MAX / 2000);
 }

@@ -213,8 +213,8 @@ static void settle(struct node *n, struct turn *t)
             mine[k] = rows[k];
         for (size_t k = 0; k < count; k++) {
             struct member before;
-            bool moved = members_changed(n->members, mine[k], t->wall_us, &before);
-            gossip_changed(n->gossip, t, mine[k], moved ? &before : NULL);
+            bool moved = members_apply_row(n->members, mine[k], t->wall_us, &before);
+            gossip_on_row(n->gossip, t, mine[k], moved ? &before : NULL);
         }
     }
     arena_deinit(&mem);
@@ -240,7 +240,7 @@ static void frame_event(struct node *n, struct turn *t, const struct event_frame
     if (!gossip_receive(n->gossip, t, &in))
         sync_receive(n->sync, t, &in);
     else if (gossip_pending_response(n->gossip, &ack, &changed)) /* in a peer, control answers */
-        turn_reply(t, &in, WIRE_CHANGED, changed, state_unstored(t->state));
+        turn_reply(t, &in, WIRE_CHANGED, changed, state_unstored_token(t->state));
     gossip_check_signatures(n->gossip, t, e, &in.who);
 }
 
@@ -272,22 +272,22 @@ void node_step(struct cluster *c, size_t i, struct event *event)
                      .loads = n->loads,
                      .out = &out,
                      .post = &n->post};
-    state_clock(n->state, event->wall_us, event->now_us);
+    state_begin_step(n->state, event->wall_us, event->now_us);
     if (event->kind == EVENT_START)
         gossip_start(n->gossip, &t, &event->start);
     else if (event->kind == EVENT_FRAME)
         frame_event(n, &t, &event->frame);
     else if (event->kind == EVENT_LINK)
-        gossip_link(n->gossip, &t, &event->link);
+        gossip_on_link(n->gossip, &t, &event->link);
     else if (event->kind == EVENT_STOP)
         gossip_leave(n->gossip, &t, event->back_us);
     else if (event->kind == EVENT_SAMPLE)
-        gossip_sample(n->gossip, &t, &event->sample);
+        gossip_on_sample(n->gossip, &t, &event->sample);
     else if (event->kind == EVENT_CHECKED)
-        gossip_checked(n->gossip, &t, &event->checked);
+        gossip_on_check_result(n->gossip, &t, &event->checked);
     else {
-        gossip_time(n->gossip, &t);
-        sync_time(n->sync, &t);
+        gossip_on_time(n->gossip, &t);
+        sync_on_timer(n->sync, &t);
     }
     write_count(n, &t);
     settle(n, &t);

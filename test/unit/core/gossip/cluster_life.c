@@ -104,8 +104,8 @@ void node_tags(struct cluster *c, size_t i, const char *key, const char *value)
 static void draw_identity(struct cluster *c, struct node *n)
 {
     struct key32 seed = draw_key(&c->rng);
-    keys_sign_pair(&n->sign, &seed);
-    keys_curve_pair(&n->curve, &n->sign);
+    keys_make_sign_pair(&n->sign, &seed);
+    keys_make_curve_pair(&n->curve, &n->sign);
     rng_bytes(&c->rng, n->id.b, sizeof(n->id.b));
 }
 
@@ -119,8 +119,8 @@ struct cluster *cluster_new(size_t n)
     const char *seed = getenv("KITH_TEST_SEED");
     rng_seed(&c->rng, seed ? strtoull(seed, NULL, 10) : 7);
     struct key32 issuer = draw_key(&c->rng), person = draw_key(&c->rng), ring = draw_key(&c->rng);
-    keys_sign_pair(&c->issuer, &issuer);
-    keys_sign_pair(&c->operator_pair, &person);
+    keys_make_sign_pair(&c->issuer, &issuer);
+    keys_make_sign_pair(&c->operator_pair, &person);
     keys_curve_pair_from_secret(&c->ring, &ring);
     rng_bytes(&c->rng, c->cluster.b, sizeof(c->cluster.b));
     for (size_t i = 0; i < n; i++) {
@@ -207,7 +207,7 @@ static void new_machine(struct cluster *c, size_t number, const struct event_sta
     memset(n->connected, 0, sizeof(n->connected));
     memset(n->admitted, 0, sizeof(n->admitted));
     memset(n->last_us, 0, sizeof(n->last_us));
-    state_clock(n->state, cluster_wall(c) + c->clock_us[number], 0);
+    state_begin_step(n->state, cluster_wall(c) + c->clock_us[number], 0);
     for (size_t i = 0; i < s->records_n; i++)
         assert_int_equal(state_load(n->state, s->records[i]), 0);
     for (size_t i = 0; i < s->locals_n; i++)
@@ -217,7 +217,7 @@ static void new_machine(struct cluster *c, size_t number, const struct event_sta
         struct member before;
         const struct row *row = state_first(n->state, tables[i], (struct bytes){0});
         for (; row; row = state_next(n->state, row, (struct bytes){0}))
-            members_changed(n->members, row, cluster_wall(c), &before);
+            members_apply_row(n->members, row, cluster_wall(c), &before);
     }
     state_put_local(n->state, bytes_str("node/incarnation"),
                     bytes_of(&incarnation, sizeof(incarnation)));

@@ -39,7 +39,7 @@ static bool agreed(struct cluster *c)
     for (size_t i = 0; i < c->n; i++) {
         if (!c->nodes[i]->up)
             continue;
-        if (members_alive(c->nodes[i]->members) != up)
+        if (members_alive_count(c->nodes[i]->members) != up)
             return false;
         for (size_t k = 0; k < c->n; k++) {
             if (c->nodes[k]->up && node_sees(c, i, k) != MEMBER_STATE_ALIVE)
@@ -114,7 +114,7 @@ int64_t node_count(const struct cluster *c, size_t i, const char *counter)
     struct arena mem = {0};
     struct info info = {0};
     int64_t value = -1;
-    gossip_counters(c->nodes[i]->gossip, &info, &mem);
+    gossip_add_counters(c->nodes[i]->gossip, &info, &mem);
     for (uint32_t k = 0; k < info.counters_n; k++) {
         struct bytes name = info.counters[k].name;
         if (bytes_equal_str(name, counter) ||
@@ -272,7 +272,7 @@ enum wire_kind node_answer(struct cluster *c, size_t i, struct bytes *ret_payloa
     struct frame frame;
     struct wire_error err;
     assert_int_equal(frame_unpack(&frame, buf_bytes(&c->nodes[i]->answer), &c->cluster, &err) &
-                         ~FRAME_CLUSTER,
+                         ~FRAME_WRONG_CLUSTER,
                      0);
     *ret_payload = frame.payload;
     return (enum wire_kind)frame.envelope.kind;

@@ -47,7 +47,7 @@ static void meet(struct view *v, unsigned member, bool left)
     if (!ulid_equal(&id, &v->core.self)) {
         assert_int_equal(state_merge(v->state, buf_bytes(&v->payload)), 0);
         row = state_get(v->state, TABLE_ID_MEMBER, ulid_bytes(&id));
-        assert_true(members_changed(v->members, row, 0, &before));
+        assert_true(members_apply_row(v->members, row, 0, &before));
     }
     buf_reset(&v->payload);
     buf_deinit(&value);
@@ -58,10 +58,10 @@ void view_init(struct view *v, unsigned self)
     *v = (struct view){0};
     struct state_config config = {.self = view_id(self), .incarnation = 1};
     v->state = state_new(&config);
-    state_clock(v->state, KITH_SEC, 0);
+    state_begin_step(v->state, KITH_SEC, 0);
     v->members = members_new();
     rng_seed(&v->rng, 1);
-    v->core = (struct core){.self = view_id(self), .members = v->members, .member = true};
+    v->core = (struct core){.self = view_id(self), .members = v->members, .is_member = true};
     v->core.coordinates = coordinates_new(&v->core.self);
     v->post = (struct post){.self = view_id(self)};
     v->turn = (struct turn){.now_us = 1000 * KITH_SEC,
@@ -99,17 +99,17 @@ int view_link(struct view *v, unsigned member, kith_time rtt_us)
 {
     struct ulid id = view_id(member);
     neighbours_add(&v->links, &v->turn, &id, /* near= */ false, rtt_us);
-    int slot = neighbours_slot(&v->links, &id);
-    broadcast_tree_link_up(&v->tree, &v->turn, slot);
-    broadcast_link_up(v->spread, &v->turn, slot);
+    int slot = neighbours_find_slot(&v->links, &id);
+    broadcast_tree_on_link_up(&v->tree, &v->turn, slot);
+    broadcast_on_link_up(v->spread, &v->turn, slot);
     return slot;
 }
 
 void view_unlink(struct view *v, int slot)
 {
     v->links.slots[slot] = (struct neighbour){0};
-    broadcast_tree_link_down(&v->tree, &v->turn, slot);
-    broadcast_link_down(v->spread, slot);
+    broadcast_tree_on_link_down(&v->tree, &v->turn, slot);
+    broadcast_on_link_down(v->spread, slot);
 }
 
 void view_dies(struct view *v, unsigned member)
@@ -127,7 +127,8 @@ static bool receive(struct view *v, unsigned from, enum wire_kind kind)
     struct arena mem = {0};
     struct cast cast = {0};
     if (!neighbours_receive(&v->links, &v->turn, &in) &&
-        !broadcast_tree_receive(&v->tree, &v->turn, &in, neighbours_slot(&v->links, &in.who.id)))
+        !broadcast_tree_receive(&v->tree, &v->turn, &in,
+                                neighbours_find_slot(&v->links, &in.who.id)))
         assert_true(broadcast_receive(v->spread, &v->turn, &in, &mem, &cast));
     broadcast_forward(v->spread, &v->turn, /* with_rows= */ true);
     bool news = cast.records_n > 0;
@@ -225,8 +226,8 @@ void view_wait(struct view *v, kith_time for_us)
         again = at > v->turn.now_us ? 0 : again + 1;
         assert_in_range(again, 0, 100); /* detects a deadline that fires without making progress */
         v->turn.now_us = at > v->turn.now_us ? at : v->turn.now_us;
-        broadcast_tree_time(&v->tree, &v->turn);
-        broadcast_time(v->spread, &v->turn);
+        broadcast_tree_on_time(&v->tree, &v->turn);
+        broadcast_on_time(v->spread, &v->turn);
     }
     v->turn.now_us = until;
 }

@@ -36,16 +36,16 @@ static void version_that_returns_errors_is_detected(void **state)
 
     ask(&r, &one, &good, 100);
     ask(&r, &two, &bad, ROLLOUT_REQUESTS - 1);
-    assert_false(r.fails);
+    assert_false(r.failed);
     ask(&r, &two, &bad, 1);
-    assert_true(r.fails);
+    assert_true(r.failed);
     /* the former one is back, and the next one is compared with that */
     rollouts_set_version(&r, &one);
-    assert_false(r.fails);
+    assert_false(r.failed);
     ask(&r, &one, &good, 100);
     rollouts_set_version(&r, &three);
     ask(&r, &three, &bad, ROLLOUT_REQUESTS);
-    assert_true(r.fails);
+    assert_true(r.failed);
 }
 
 static void preexisting_error_rate_does_not_fail_the_canary(void **state)
@@ -56,11 +56,11 @@ static void preexisting_error_rate_does_not_fail_the_canary(void **state)
     rollouts_set_version(&r, &one);
     for (int i = 0; i < 100; i++)
         ask(&r, &one, i % 4 ? &good : &bad, 1);
-    assert_false(r.fails); /* there is none before it */
+    assert_false(r.failed); /* there is none before it */
     rollouts_set_version(&r, &two);
     for (int i = 0; i < 100; i++)
         ask(&r, &two, i % 4 ? &good : &bad, 1);
-    assert_false(r.fails);
+    assert_false(r.failed);
 }
 
 /* Of a version that is as good as the one before it. */
@@ -77,7 +77,7 @@ static bool ever_fails(struct rng *rng, uint32_t errors_percent)
         if (k % 20 == 0)
             rollouts_decay(&r);
     }
-    return r.fails;
+    return r.failed;
 }
 
 /* The canary is evaluated after each request, so a 1-in-1,000 fluke would occur in every rollout. */
@@ -99,9 +99,9 @@ static void unreachable_instance_does_not_fail_the_canary(void **state)
     struct mesh_rollout r = changing();
 
     ask(&r, &two, &lost, 100);
-    assert_false(r.fails);
+    assert_false(r.failed);
     ask(&r, &(struct ulid){{0}}, &bad, 100); /* nor what was registered */
-    assert_false(r.fails);
+    assert_false(r.failed);
 }
 
 int main(void)

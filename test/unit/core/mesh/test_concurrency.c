@@ -29,8 +29,8 @@ static void take_sample(struct model *m)
         .at_ms = m->now_ms, .completed = m->completed, .endpoints = m->instances};
 
     for (uint32_t i = 0; i < m->instances; i++)
-        concurrency_count(&s, m->open[i], 1);
-    concurrency_add(&m->estimate, &s);
+        concurrency_count_open(&s, m->open[i], 1);
+    concurrency_add_sample(&m->estimate, &s);
 }
 
 /* Random arrivals at `rate` a second. With `callers`, each of so many waits for its response instead. */
@@ -94,9 +94,9 @@ static void streams_count_while_they_are_open(void **state)
     for (int i = 0; i < 60; i++) {
         struct concurrency_sample s = {.at_ms = now_ms += CONCURRENCY_EVERY_MS, .endpoints = 2};
 
-        concurrency_count(&s, 10, 10);
-        concurrency_count(&s, 5, 10);
-        concurrency_add(&c, &s);
+        concurrency_count_open(&s, 10, 10);
+        concurrency_count_open(&s, 5, 10);
+        concurrency_add_sample(&c, &s);
     }
     assert_int_equal(concurrency_load(&c, 10, now_ms).load, 1500);
     assert_int_equal(concurrency_load(&c, 10, now_ms).ceiling, 2000);

@@ -47,11 +47,11 @@ static void only_callers_that_are_known_get_through(void **state)
 
     say("api", (struct mesh_spec){.allow = allow, .allow_n = 2}, (const char *[]){"web", "admin"},
         2);
-    haproxy_access_local(&out, mesh_find(&mesh, bytes_str("api")));
+    haproxy_access_write_local(&out, mesh_find(&mesh, bytes_str("api")));
     assert_non_null(strstr(buf_cstr(&out), "str(web) if { dst 127.77.1.1 }\n"));
     assert_non_null(strstr(buf_cstr(&out), "deny_status 403 if { var(sess.as) -m str _ }\n"));
     buf_reset(&out);
-    haproxy_access_inbound(&out, &mesh);
+    haproxy_access_write_inbound(&out, &mesh);
     assert_non_null(strstr(buf_cstr(&out), "acl may.api var(sess.as) -m str admin\n"));
     assert_non_null(strstr(buf_cstr(&out), "reject if { var(sess.to) -m str api } !may.api\n"));
 }
@@ -63,12 +63,12 @@ static void previous_caller_addresses_are_kept(void **state)
     struct bytes web = bytes_str("web");
 
     say("api", (struct mesh_spec){.allow = &web, .allow_n = 1}, (const char *[]){"web", ""}, 2);
-    haproxy_access_local(&out, mesh_find(&mesh, bytes_str("api")));
+    haproxy_access_write_local(&out, mesh_find(&mesh, bytes_str("api")));
     assert_non_null(strstr(buf_cstr(&out), "bind 127.77.1.1:5480\n"));
     assert_non_null(strstr(buf_cstr(&out), "bind 127.77.1.2:5480\n"));
     assert_null(strstr(buf_cstr(&out), "dst 127.77.1.2"));
     buf_reset(&out);
-    haproxy_access_inbound(&out, &mesh);
+    haproxy_access_write_inbound(&out, &mesh);
     assert_null(strstr(buf_cstr(&out), "str \n"));
 }
 
@@ -76,8 +76,8 @@ static void all_callers_are_allowed_without_a_list(void **state)
 {
     (void)state;
     say("api", (struct mesh_spec){0}, NULL, 0);
-    haproxy_access_local(&out, mesh_find(&mesh, bytes_str("api")));
-    haproxy_access_inbound(&out, &mesh);
+    haproxy_access_write_local(&out, mesh_find(&mesh, bytes_str("api")));
+    haproxy_access_write_inbound(&out, &mesh);
     assert_null(strstr(buf_cstr(&out), "deny"));
     assert_null(strstr(buf_cstr(&out), "reject"));
 }
@@ -94,7 +94,7 @@ static void longest_path_is_matched_first(void **state)
     say("all", all, (const char *[]){"_in"}, 1);
     say("api", api, (const char *[]){"_in"}, 1);
     say("evil", evil, (const char *[]){"_in"}, 1);
-    haproxy_ingress_config(&out, &mesh, &entry);
+    haproxy_ingress_write_config(&out, &mesh, &entry);
     const char *text = buf_cstr(&out), *first = strstr(text, "use_backend .to.api if "),
                *second = strstr(text, "use_backend .to.all if ");
 
@@ -112,18 +112,20 @@ static void without_certificates_https_is_left_out(void **state)
     struct haproxy_listeners entry = {
         .addresses = addresses, .addresses_n = 2, .certificates = "/certs"};
 
-    haproxy_ingress_config(&out, &mesh, &entry);
+    haproxy_ingress_write_config(&out, &mesh, &entry);
     assert_non_null(strstr(buf_cstr(&out), "bind 0.0.0.0:443 ssl crt \"/certs\""));
-    assert_true(haproxy_ingress_has(haproxy_ingress_binds(buf_bytes(&out)), "0.0.0.0:443"));
-    assert_false(haproxy_ingress_has(haproxy_ingress_binds(buf_bytes(&out)), "0.0.0.0:8"));
+    assert_true(
+        haproxy_ingress_has_bind(haproxy_ingress_find_binds(buf_bytes(&out)), "0.0.0.0:443"));
+    assert_false(
+        haproxy_ingress_has_bind(haproxy_ingress_find_binds(buf_bytes(&out)), "0.0.0.0:8"));
     entry.certificates = NULL;
     buf_reset(&out);
-    haproxy_ingress_config(&out, &mesh, &entry);
+    haproxy_ingress_write_config(&out, &mesh, &entry);
     assert_non_null(strstr(buf_cstr(&out), "bind 0.0.0.0:80\n"));
     assert_null(strstr(buf_cstr(&out), ":443"));
     entry.addresses_n = 1; /* it warns of frontends that are nowhere */
     buf_reset(&out);
-    haproxy_ingress_config(&out, &mesh, &entry);
+    haproxy_ingress_write_config(&out, &mesh, &entry);
     assert_int_equal(out.len, 0);
 }
 

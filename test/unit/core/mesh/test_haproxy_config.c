@@ -14,7 +14,7 @@ static char *config(struct registry_service *list, uint32_t n, struct buf *out)
     struct mesh m = {0};
 
     registry_say(&m, list, n);
-    haproxy_config(out, &m, &(struct haproxy_setup){0});
+    haproxy_write_config(out, &m, &(struct haproxy_setup){0});
     mesh_deinit(&m);
     return (char *)(uintptr_t)buf_cstr(out);
 }
@@ -136,11 +136,11 @@ static void config_of_a_previous_daemon_is_checked_for_coverage(void **state)
 
     registry_say(&whole, all, 2);
     registry_say(&less, all + 1, 1);
-    haproxy_config(&file, &whole, &(struct haproxy_setup){0});
+    haproxy_write_config(&file, &whole, &(struct haproxy_setup){0});
     assert_true(haproxy_config_covers(&whole, buf_bytes(&file)));
     assert_false(haproxy_config_covers(&less, buf_bytes(&file)));
     buf_reset(&file);
-    haproxy_config(&file, &less, &(struct haproxy_setup){0});
+    haproxy_write_config(&file, &less, &(struct haproxy_setup){0});
     assert_true(haproxy_config_covers(&whole, buf_bytes(&file)));
     buf_str(&file, "frontend " HAPROXY_INBOUND "\n"); /* other hosts come in, and nobody is known */
     assert_false(haproxy_config_covers(&whole, buf_bytes(&file)));
@@ -203,12 +203,13 @@ static void server_ids_are_unique_and_stable(void **state)
         web.endpoints[0].instance = ids[first];
         web.endpoints[1].instance = ids[!first];
         registry_say(&m, &web, 1);
-        uint32_t number = mesh_find(&m, bytes_str("web"))->servers[0].number;
+        uint32_t number = mesh_find(&m, bytes_str("web"))->servers[0].haproxy_id;
 
         web.endpoints_n = 2;
         registry_say(&m, &web, 1);
-        assert_int_equal(mesh_server(mesh_find(&m, bytes_str("web")), &ids[first])->number, number);
-        assert_int_equal(mesh_server(mesh_find(&m, bytes_str("web")), &ids[!first])->number,
+        assert_int_equal(mesh_server(mesh_find(&m, bytes_str("web")), &ids[first])->haproxy_id,
+                         number);
+        assert_int_equal(mesh_server(mesh_find(&m, bytes_str("web")), &ids[!first])->haproxy_id,
                          number + 1);
         mesh_deinit(&m);
     }

@@ -99,9 +99,9 @@ static void bring_up_to_date(struct haproxy *h, struct mesh *m)
     struct buf out = {0};
 
     if (m->needs_reload)
-        haproxy_config(&out, m, &(struct haproxy_setup){0});
+        haproxy_write_config(&out, m, &(struct haproxy_setup){0});
     else
-        haproxy_steps(&out, m);
+        haproxy_steps_write(&out, m);
     char *text = strdup(buf_cstr(&out)), *rest = text;
 
     if (strstr(text, "global"))
@@ -118,7 +118,7 @@ static void delete_some(struct haproxy *h, struct mesh *m, struct rng *rng)
     struct haproxy_drain_cursor at = {0};
     struct buf out = {0};
 
-    while (haproxy_next_draining(&out, m, &at)) {
+    while (haproxy_delete_next_draining(&out, m, &at)) {
         char name[64];
 
         assert_int_equal(sscanf(buf_cstr(&out), "del server %63s", name), 1);
@@ -235,16 +235,16 @@ static void endpoints_come_and_go_without_a_reload(void **state)
 
     registry_say(&m, &web, 1);
     assert_true(m.needs_reload);
-    haproxy_config(&out, &m, &(struct haproxy_setup){0});
+    haproxy_write_config(&out, &m, &(struct haproxy_setup){0});
     buf_reset(&out);
     web.endpoints[0] = registry_endpoint(2, 8002);
     registry_say(&m, &web, 1);
     assert_false(m.needs_reload);
-    haproxy_steps(&out, &m);
+    haproxy_steps_write(&out, &m);
     assert_non_null(strstr(buf_cstr(&out), "state ready\nset server web/"));
     assert_non_null(strstr(buf_cstr(&out), " 10.0.0.7:8002 id "));
     buf_reset(&out);
-    haproxy_steps(&out, &m);
+    haproxy_steps_write(&out, &m);
     assert_int_equal(out.len, 0); /* it is said once */
     buf_deinit(&out);
     mesh_deinit(&m);
@@ -265,12 +265,12 @@ static void hand_over(bool ejected)
     registry_say(&m, &web, 1);
     if (ejected)
         mesh_find(&m, bytes_str("web"))->servers[1].weight = 0;
-    haproxy_config(&out, &m, &(struct haproxy_setup){0});
+    haproxy_write_config(&out, &m, &(struct haproxy_setup){0});
     web.endpoints[0] = web.endpoints[1];
     web.endpoints_n = 1;
     registry_say(&m, &web, 1);
     buf_reset(&out);
-    haproxy_steps(&out, &m);
+    haproxy_steps_write(&out, &m);
     const char *serves = strstr(buf_cstr(&out), ejected ? "2 weight 100\n" : "2 state ready\n");
 
     assert_non_null(serves);
@@ -302,12 +302,12 @@ static void a_server_loses_its_weight_only_after_another_has_one(void **state)
     struct mesh_server *servers = mesh_find(&m, bytes_str("web"))->servers;
 
     servers[0].weight = 0;
-    haproxy_config(&out, &m, &(struct haproxy_setup){0});
+    haproxy_write_config(&out, &m, &(struct haproxy_setup){0});
     for (int slow = 1; slow >= 0; slow--) {
         servers[slow].weight = 0;
         servers[!slow].weight = 50;
         buf_reset(&out);
-        haproxy_steps(&out, &m);
+        haproxy_steps_write(&out, &m);
         const char *gains = strstr(buf_cstr(&out), " weight 50\n");
 
         assert_non_null(gains);
@@ -331,27 +331,27 @@ static void a_server_leaves_while_its_service_waits_for_a_reload(void **state)
         .endpoints_n = 2};
 
     registry_say(&m, &web, 1);
-    haproxy_steps_before_reload(&out, &m);
+    haproxy_steps_write_pre_reload(&out, &m);
     assert_int_equal(out.len, 0);
     web.endpoints_n = 1;
     registry_say(&m, &web, 1);
-    haproxy_steps_before_reload(&out, &m);
+    haproxy_steps_write_pre_reload(&out, &m);
     const char *reweighted = strstr(buf_cstr(&out), "1 weight 100\n");
 
     assert_non_null(reweighted);
     assert_non_null(strstr(reweighted, "2 state maint\n"));
     assert_null(strstr(buf_cstr(&out), "1 state"));
     buf_reset(&out);
-    haproxy_steps_before_reload(&out, &m);
+    haproxy_steps_write_pre_reload(&out, &m);
     assert_int_equal(out.len, 0);
     web.endpoints_n = 2;
     registry_say(&m, &web, 1);
-    haproxy_steps_before_reload(&out, &m);
+    haproxy_steps_write_pre_reload(&out, &m);
     assert_non_null(strstr(buf_cstr(&out), "2 state ready\n"));
 
     web.endpoints_n = 1;
     registry_say(&m, &web, 1);
-    haproxy_config(&out, &m, &(struct haproxy_setup){0});
+    haproxy_write_config(&out, &m, &(struct haproxy_setup){0});
     assert_non_null(strstr(buf_cstr(&out), "10.0.0.7:8001"));
     assert_null(strstr(buf_cstr(&out), "10.0.0.7:8002"));
     buf_deinit(&out);

@@ -29,7 +29,7 @@ static struct mesh_peer member(uint32_t number)
     struct mesh_authority a;
     struct sign_pair identity;
 
-    keys_sign_pair(&identity, &seed);
+    keys_make_sign_pair(&identity, &seed);
     mesh_authority_derive(&a, &p.node, &seed);
     mesh_authority_make_row(&p.authority, &a, &cluster, &identity, &mem);
     p.identity = identity.public_key;
@@ -66,14 +66,14 @@ static void api_on(const uint8_t *hosts, uint32_t n)
 static const char *config(void)
 {
     buf_reset(&out);
-    haproxy_config(&out, &mesh, &(struct haproxy_setup){0});
+    haproxy_write_config(&out, &mesh, &(struct haproxy_setup){0});
     return buf_cstr(&out);
 }
 
 static const char *steps(int64_t now_s)
 {
     buf_reset(&out);
-    (void)haproxy_tls_steps(&out, &mesh, now_s);
+    (void)haproxy_tls_write_commands(&out, &mesh, now_s);
     return buf_cstr(&out);
 }
 
@@ -81,7 +81,7 @@ static void load(void)
 {
     const struct haproxy_file *files;
 
-    assert_true(haproxy_tls_files(&files, &mesh, NOW_S, &mem) > 0);
+    assert_true(haproxy_tls_build_files(&files, &mesh, NOW_S, &mem) > 0);
     (void)config();
 }
 
@@ -124,7 +124,7 @@ static void host_with_a_closed_mesh_port_is_reached_directly(void **state)
     trust(peers, 2);
     assert_true(mesh.needs_reload);
     assert_non_null(strstr(config(), "server 00000000000000000000000002 10.0.0.7:8001 id"));
-    assert_non_null(mesh_tls_node(&mesh.tls, &peers[1].node));
+    assert_non_null(mesh_tls_find_node(&mesh.tls, &peers[1].node));
 }
 
 /* The mesh port of a joining host is closed at first. */
@@ -229,7 +229,7 @@ static void five_hundred_join_within_a_minute(void **state)
     }
     assert_in_range(loads, 10, 20);
     assert_in_range(waits_us, 0, RELOADS_INTERVAL + KITH_SEC);
-    uint32_t n = haproxy_tls_files(&files, &mesh, NOW_S, &mem), found = 0;
+    uint32_t n = haproxy_tls_build_files(&files, &mesh, NOW_S, &mem), found = 0;
 
     for (uint32_t i = 0; i < n; i++) {
         if (!bytes_equal_str(files[i].name, "peers.crt"))
@@ -256,7 +256,7 @@ static void certificates_follow_local_instances(void **state)
     assert_non_null(strstr(text, "add ssl crt-list shown.list 00000000000000000000000001.pem\n"));
     assert_non_null(strstr(text, "add map ports.map 00000000000000000000000001 8001\n"));
     assert_string_equal(steps(NOW_S), "");
-    haproxy_steps(&out, &mesh);
+    haproxy_steps_write(&out, &mesh);
     api_on((const uint8_t[]){2}, 1);
     assert_non_null(strstr(steps(NOW_S), "del ssl cert 00000000000000000000000001.pem\n"));
     assert_string_equal(steps(NOW_S), "");
@@ -282,7 +282,7 @@ static void api_fails_here(bool in_transition, uint16_t port)
 static const char *server_steps(void)
 {
     buf_reset(&out);
-    haproxy_steps(&out, &mesh);
+    haproxy_steps_write(&out, &mesh);
     return buf_cstr(&out);
 }
 
@@ -350,11 +350,11 @@ static void no_handshake_succeeds_without_a_port(void **state)
         assert_non_null(strstr(added, "add ssl crt-list "));
         assert_null(strstr(added, "del map "));
         assert_int_equal(strstr(text, "del map ") != NULL, round == 1);
-        haproxy_steps(&out, &mesh);
+        haproxy_steps_write(&out, &mesh);
         api_on((const uint8_t[]){2}, 1);
         assert_null(strstr(steps(NOW_S), "del map "));
     }
-    assert_int_equal(haproxy_tls_steps(&out, &mesh, NOW_S), NOW_S + HAPROXY_TLS_LINGER_S);
+    assert_int_equal(haproxy_tls_write_commands(&out, &mesh, NOW_S), NOW_S + HAPROXY_TLS_LINGER_S);
     assert_string_equal(steps(NOW_S + HAPROXY_TLS_LINGER_S),
                         "del map ports.map 00000000000000000000000001\n");
     assert_string_equal(steps(NOW_S + HAPROXY_TLS_LINGER_S), "");
@@ -395,7 +395,7 @@ static void certificates_are_renewed_in_time(void **state)
     load();
     for (; now_s < NOW_S + 30 * 24 * 3600; times++) {
         buf_reset(&out);
-        int64_t next_s = haproxy_tls_steps(&out, &mesh, now_s);
+        int64_t next_s = haproxy_tls_write_commands(&out, &mesh, now_s);
 
         assert_true(next_s > now_s && next_s <= now_s + MESH_IDENTITY_LIFE_S / 2);
         assert_true(times == 0 || strstr(buf_cstr(&out), "commit ssl cert "));
@@ -417,7 +417,7 @@ static void a_host_is_made_known_before_its_first_server(void **state)
     api_on((const uint8_t[]){1, 2}, 2);
     assert_false(mesh.needs_reload);
     buf_reset(&out);
-    haproxy_steps(&out, &mesh);
+    haproxy_steps_write(&out, &mesh);
     const char *known = strstr(buf_cstr(&out), "commit ssl ca-file 00000000000000000000000002.crt"),
                *added = strstr(buf_cstr(&out), "add server api/00000000000000000000000002 ");
 

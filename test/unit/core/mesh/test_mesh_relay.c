@@ -61,7 +61,7 @@ static void assert_files(struct side *s, const struct buf *config)
 {
     const char *const names[] = {"relay.pem", "relays.crt", s->authority};
     const struct haproxy_file *files;
-    uint32_t n = haproxy_tls_files(&files, &s->mesh, 1767225600, &s->mem);
+    uint32_t n = haproxy_tls_build_files(&files, &s->mesh, 1767225600, &s->mem);
 
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         uint32_t k = 0;
@@ -135,7 +135,7 @@ static void remote_service_is_called_through_gateways(void **state)
     (void)state;
     open_side(&s, /* gateway= */ false);
     take_called(&s);
-    haproxy_config(&config, &s.mesh, &(struct haproxy_setup){0});
+    haproxy_write_config(&config, &s.mesh, &(struct haproxy_setup){0});
     assert_true(has(&config, "frontend api:eu:\n"));
     buf_printf(&server, "10.0.0.2:5490 ssl crt relay.pem ca-file %s verify required", s.authority);
     assert_true(has(&config, buf_cstr(&server)));
@@ -160,7 +160,7 @@ static void gateway_accepts_inbound_calls(void **state)
 
         open_side(&s, /* gateway= */ true);
         take_own(&s, kind);
-        haproxy_config(&config, &s.mesh, &(struct haproxy_setup){0});
+        haproxy_write_config(&config, &s.mesh, &(struct haproxy_setup){0});
         assert_true(has(&config, "bind 10.0.0.2:5490\n"));
         const char *from = strstr(buf_cstr(&config), called[kind]);
 
@@ -184,8 +184,8 @@ static void gateway_forwards_outbound_calls(void **state)
     open_side(&caller, /* gateway= */ false);
     open_side(&gate, /* gateway= */ true);
     take_called(&caller);
-    haproxy_config(&calls, &caller.mesh, &(struct haproxy_setup){0});
-    haproxy_config(&config, &gate.mesh, &(struct haproxy_setup){0});
+    haproxy_write_config(&calls, &caller.mesh, &(struct haproxy_setup){0});
+    haproxy_write_config(&config, &gate.mesh, &(struct haproxy_setup){0});
     assert_true(has(&config, "server 1 10.0.0.1:5490 check"));
     struct bytes word = word_behind(&calls, " alpn ");
 

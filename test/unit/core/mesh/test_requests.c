@@ -54,7 +54,7 @@ static void the_ingress_reports_a_request_without_a_response(void **state)
     assert_true(bytes_equal_str(r.service, "web"));
     assert_int_equal(r.status, 502);
     assert_int_equal(r.outcome, REQUEST_FAILED);
-    assert_int_equal(r.origin, REQUEST_OUTSIDE);
+    assert_int_equal(r.origin, REQUEST_INGRESS);
     assert_true(ulid_is_zero(&r.server) && !r.timed && !r.span.len);
     assert_int_equal(request_read(&r, bytes_str("- .to.web <NOSRV> -1 CH 0 - us 0 0 _in")),
                      REQUEST_BAD);
@@ -81,7 +81,7 @@ static void a_sampled_request_has_a_span(void **state)
 
     assert_int_equal(request_read(&r, bytes_str("web web " SERVER " 200 -- 0 9 us 0 1 _in - 2000")),
                      0);
-    assert_true(r.origin == REQUEST_OUTSIDE && !r.span.len);
+    assert_true(r.origin == REQUEST_INGRESS && !r.span.len);
     assert_int_equal(
         request_read(
             &r,

@@ -75,14 +75,14 @@ static void a_request_that_the_ingress_logs_again_counts_once(void **state)
 
     note_line(&m, unconnected, 1000);
     note_line(&m, unanswered, 1001);
-    assert_int_equal(s->stats.outside.errors, 1);
+    assert_int_equal(s->stats.ingress.errors, 1);
     note_line(&m, unanswered, 1002);
-    assert_int_equal(s->stats.outside.errors, 2);
+    assert_int_equal(s->stats.ingress.errors, 2);
     note_line(&m, unconnected, 2000);
     note_line(&m, unanswered, 3000);
-    assert_int_equal(s->stats.outside.errors, 4);
+    assert_int_equal(s->stats.ingress.errors, 4);
     note_line(&m, unconnected, 3001);
-    assert_int_equal(s->stats.outside.errors, 4);
+    assert_int_equal(s->stats.ingress.errors, 4);
     mesh_deinit(&m);
 }
 
@@ -146,7 +146,7 @@ static void failing_canary_is_withdrawn(void **state)
 
     struct buf out = {0};
 
-    haproxy_config(&out, &m, &(struct haproxy_setup){0});
+    haproxy_write_config(&out, &m, &(struct haproxy_setup){0});
     for (uint32_t i = 0; i < 10 * CANARY_REQUESTS; i++) {
         ended(&m, &s->servers[0], REQUEST_GOOD, 100, 1000);
         steering_update(&m, 1000, 50);
@@ -157,7 +157,7 @@ static void failing_canary_is_withdrawn(void **state)
     assert_int_equal(s->stats.withdrawn, 1);
     assert_false(m.needs_reload);
     buf_reset(&out);
-    haproxy_steps(&out, &m);
+    haproxy_steps_write(&out, &m);
     assert_non_null(strstr(buf_cstr(&out), "add map marks.map web.1 1\n"));
     buf_deinit(&out);
     assert_non_null(strstr(s->stats.why, " % errors and 0 ms; others: 0 % and 0 ms"));
@@ -215,7 +215,7 @@ static void retries_have_a_budget(void **state)
     struct buf out = {0};
     uint32_t now_ms = 1000;
 
-    haproxy_config(&out, &m, &(struct haproxy_setup){0});
+    haproxy_write_config(&out, &m, &(struct haproxy_setup){0});
     for (int i = 0; i < 100; i++) /* what was saved up */
         steering_record(&m, &r, now_ms);
     steering_update(&m, now_ms, 50);
@@ -226,14 +226,14 @@ static void retries_have_a_budget(void **state)
     assert_true(s->stats.no_retries);
     assert_false(m.needs_reload); /* HAProxy has trouble enough */
     buf_reset(&out);
-    haproxy_steps(&out, &m);
+    haproxy_steps_write(&out, &m);
     assert_non_null(strstr(buf_cstr(&out), "add map marks.map web 1\n"));
     buf_reset(&out);
-    haproxy_marks_file(&out, &m);
+    haproxy_marks_write_file(&out, &m);
     assert_string_equal(buf_cstr(&out), "web 1\n");
     steering_update(&m, now_ms + STEERING_NO_RETRIES_MS, 50);
     buf_reset(&out);
-    haproxy_steps(&out, &m);
+    haproxy_steps_write(&out, &m);
     assert_non_null(strstr(buf_cstr(&out), "del map marks.map web\n"));
     buf_deinit(&out);
     mesh_deinit(&m);

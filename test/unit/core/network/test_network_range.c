@@ -27,17 +27,17 @@ static void a_range_is_an_aligned_unicast_prefix(void **state)
 static void blocks_and_service_addresses_fill_the_range(void **state)
 {
     (void)state;
-    assert_int_equal(range_blocks(RANGE_DEFAULT), 768);
+    assert_int_equal(range_block_count(RANGE_DEFAULT), 768);
     assert_string_equal(ipv4_text(range_resolver(RANGE_DEFAULT)).s, "10.75.0.53");
     for (uint8_t bits = RANGE_BITS_MIN; bits <= RANGE_BITS_MAX; bits++) {
         struct network_range r = {RANGE_DEFAULT.base, bits};
 
-        assert_int_equal(r.base + 256 * range_blocks(r), range_service(r, 0));
-        assert_true(range_has(r, range_service(r, range_services(r) - 1)));
-        assert_false(range_has(r, range_service(r, range_services(r))));
+        assert_int_equal(r.base + 256 * range_block_count(r), range_service_address(r, 0));
+        assert_true(range_has(r, range_service_address(r, range_service_count(r) - 1)));
+        assert_false(range_has(r, range_service_address(r, range_service_count(r))));
         assert_true(range_is_container(r, r.base + BLOCK_FIRST));
         assert_false(range_is_container(r, block_gateway(r.base)));
-        assert_false(range_is_container(r, range_service(r, BLOCK_FIRST)));
+        assert_false(range_is_container(r, range_service_address(r, BLOCK_FIRST)));
     }
 }
 

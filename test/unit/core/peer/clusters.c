@@ -309,10 +309,10 @@ static void make_keys(struct clusters *w, struct cluster *c)
     struct key32 own = fresh_key(w), issuer_seed = fresh_key(w), ring_seed = fresh_key(w);
     struct curve_pair ring;
 
-    keys_sign_pair(&c->issuer, &issuer_seed);
+    keys_make_sign_pair(&c->issuer, &issuer_seed);
     keys_curve_pair_from_secret(&ring, &ring_seed);
-    keys_sign_pair(&c->sign, &own);
-    keys_curve_pair(&c->curve, &c->sign);
+    keys_make_sign_pair(&c->sign, &own);
+    keys_make_curve_pair(&c->curve, &c->sign);
     token_make(&c->token, &(struct token_request){.issuer = &c->issuer,
                                                   .id = fresh_id(w),
                                                   .cluster = c->id,
@@ -490,7 +490,7 @@ void clusters_invite(struct clusters *w, unsigned at, const char *name, const ch
     struct bridge_invited says;
     struct wire_error err;
 
-    keys_sign_pair(&pair, &secret);
+    keys_make_sign_pair(&pair, &secret);
     invite_bridge_encode(&out, &(struct invite_bridge){.name = bytes_str(name),
                                                        .invite = pair.public_key,
                                                        .exports = &list,

@@ -184,7 +184,7 @@ static void late_invitation_is_accepted(void **state)
     clusters_run(w, 20 * KITH_SEC);
     assert_int_equal(bridges_of(w, B).bridges[0].phase, BRIDGE_PHASE_REFUSED);
     assert_int_equal(bridge_token_decode(&says, buf_bytes(&token), &w->mem, &err), 0);
-    keys_sign_pair(&pair, &says.secret);
+    keys_make_sign_pair(&pair, &says.secret);
     invite_bridge_encode(
         &out, &(struct invite_bridge){.name = bytes_str("b"), .invite = pair.public_key});
     clusters_ask(w, A, WIRE_INVITE_BRIDGE, &out);

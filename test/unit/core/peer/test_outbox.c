@@ -28,7 +28,7 @@ static void independent_effect_is_released_immediately(void **state)
     assert_texts(&out, (const char *const[]){"now", "now too"}, 2);
     assert_int_equal(outbox_count(o), 1);
     effects_reset(&out);
-    outbox_stored(o, 1, &out);
+    outbox_on_stored(o, 1, &out);
     assert_texts(&out, (const char *const[]){"after one"}, 1);
     assert_int_equal(outbox_count(o), 0);
     effects_deinit(&in);
@@ -45,7 +45,7 @@ static void batches_are_released_in_order(void **state)
     add(&in, 1, "a");
     add(&in, 3, "c");
     outbox_submit(o, &in, &out);
-    outbox_stored(o, 2, &out);
+    outbox_on_stored(o, 2, &out);
     assert_texts(&out, (const char *const[]){"a", "b"}, 2);
     effects_reset(&in);
     effects_reset(&out);
@@ -66,13 +66,13 @@ static void failed_batch_defers_its_effects(void **state)
     add(&in, 2, "second");
     add(&in, 3, "third");
     outbox_submit(o, &in, &out);
-    outbox_stored(o, 1, &out);
-    outbox_failed(o, 2, 4);
+    outbox_on_stored(o, 1, &out);
+    outbox_on_store_failed(o, 2, 4);
     effects_reset(&out);
-    outbox_stored(o, 3, &out);
+    outbox_on_stored(o, 3, &out);
     assert_int_equal(out.count, 0);
     assert_int_equal(outbox_count(o), 2);
-    outbox_stored(o, 4, &out);
+    outbox_on_stored(o, 4, &out);
     assert_texts(&out, (const char *const[]){"second", "third"}, 2);
     effects_deinit(&in);
     effects_deinit(&out);

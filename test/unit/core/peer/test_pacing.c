@@ -31,10 +31,10 @@ static struct pacing after(struct paced_row received, unsigned rows, size_t memb
     struct pacing p = {0};
 
     for (unsigned i = 0; i < rows; i++)
-        pacing_add(&p, received, members, T0);
+        pacing_add_row(&p, received, members, T0);
     assert_int_equal(decide(&p, T0), PACING_PUSH_AND_STORE);
     assert_true(pacing_deadline(&p) == KITH_NEVER);
-    pacing_add(&p, own, members, T0);
+    pacing_add_row(&p, own, members, T0);
     return p;
 }
 
@@ -54,7 +54,7 @@ static kith_time wait_us(size_t members, struct paced_row next)
         stored_us = action == PACING_STORE ? now_us : stored_us;
         assert_true(now_us - stored_us < PACING_STORE_MAX);
         now_us += 100 * KITH_MS;
-        pacing_add(&p, next, members, now_us);
+        pacing_add_row(&p, next, members, now_us);
     }
     return now_us - T0;
 }
@@ -70,17 +70,17 @@ static void own_rows_wait_while_more_are_likely_up_to_the_interval(void **state)
 
 static void on_an_overloaded_host_one_start_begins_a_longer_surge(void **state)
 {
-    struct pacing large = {.overload_us = KITH_SEC}, small = large;
+    struct pacing large = {.lag_us = KITH_SEC}, small = large;
 
     (void)state;
-    pacing_add(&large, own, 1000, T0);
+    pacing_add_row(&large, own, 1000, T0);
     assert_int_not_equal(decide(&large, T0), PACING_PUSH_AND_STORE);
     assert_int_equal(pacing_deadline(&large),
                      T0 + PACING_SURGE_LINGER + PACING_LAG_FACTOR * KITH_SEC);
-    pacing_add(&large, (struct paced_row){.own = true}, 1000, T0); /* a failure */
+    pacing_add_row(&large, (struct paced_row){.own = true}, 1000, T0); /* a failure */
     assert_int_equal(decide(&large, T0), PACING_PUSH_AND_STORE);
 
-    pacing_add(&small, own, PACING_SURGE_MEMBERS - 1, T0);
+    pacing_add_row(&small, own, PACING_SURGE_MEMBERS - 1, T0);
     assert_int_equal(decide(&small, T0), PACING_PUSH_AND_STORE);
 }
 
@@ -123,7 +123,7 @@ static void a_backlog_continues_a_recent_surge_but_starts_none(void **state)
     assert_true(p.surge_until_us > late_us);
     late_us += PACING_SURGE_LINGER;
     pacing_record_backlog(&p, late_us);
-    pacing_add(&p, own, 1000, late_us);
+    pacing_add_row(&p, own, 1000, late_us);
     assert_int_equal(decide(&p, late_us), PACING_PUSH_AND_STORE);
 }
 
@@ -133,7 +133,7 @@ static void rows_of_others_are_stored_together(void **state)
 
     (void)state;
     for (unsigned i = 0; i <= PACING_SURGE_ROWS; i++)
-        pacing_add(&p, others, MEMBERS, T0);
+        pacing_add_row(&p, others, MEMBERS, T0);
     assert_int_equal(decide(&p, T0), PACING_PUSH_AND_STORE);
     assert_int_equal(pacing_decide(&p, /* unstored= */ false, T0 + 1), PACING_WAIT);
     assert_true(pacing_deadline(&p) == KITH_NEVER);
@@ -149,10 +149,10 @@ static void an_urgent_row_ends_one_wait(void **state)
     for (size_t i = 0; i < sizeof urgent / sizeof *urgent; i++) {
         struct pacing p = in_a_surge();
 
-        pacing_add(&p, urgent[i], MEMBERS, T0 + 1);
-        pacing_add(&p, own, MEMBERS, T0 + 1);
+        pacing_add_row(&p, urgent[i], MEMBERS, T0 + 1);
+        pacing_add_row(&p, own, MEMBERS, T0 + 1);
         assert_int_equal(decide(&p, T0 + 1), PACING_PUSH_AND_STORE);
-        pacing_add(&p, own, MEMBERS, T0 + 2);
+        pacing_add_row(&p, own, MEMBERS, T0 + 2);
         assert_int_equal(decide(&p, T0 + 2), PACING_WAIT);
     }
 }
@@ -225,9 +225,9 @@ static void placements_begin_a_surge_but_never_wait(void **state)
 
     (void)state;
     assert_int_equal(decide(&p, T0), PACING_WAIT);
-    pacing_add(&p, placement, MEMBERS, T0);
+    pacing_add_row(&p, placement, MEMBERS, T0);
     assert_int_equal(decide(&p, T0), PACING_STORE);
-    pacing_add(&p, (struct paced_row){.start_related = true, .own = true}, MEMBERS, T0);
+    pacing_add_row(&p, (struct paced_row){.start_related = true, .own = true}, MEMBERS, T0);
     assert_int_equal(decide(&p, T0), PACING_PUSH_AND_STORE);
 }
 
@@ -239,14 +239,14 @@ static void slow_rows_and_a_backlog_keep_a_surge_going(void **state)
     (void)state;
     for (; now_us < T0 + 3 * PACING_RESUME_WINDOW; now_us += KITH_SEC) {
         pacing_record_backlog(&p, now_us);
-        pacing_add(&p, others, 1000, now_us);
+        pacing_add_row(&p, others, 1000, now_us);
         if (decide(&p, now_us) == PACING_PUSH_AND_STORE && pushed_us == 0)
             pushed_us = now_us;
         assert_true(p.surge_until_us > now_us);
     }
     assert_int_equal(pushed_us - T0, PACING_BACKLOG_MAX);
     for (kith_time end_us = now_us + 2 * PACING_RESUME_WINDOW; now_us < end_us; now_us += KITH_SEC)
-        pacing_add(&p, others, 1000, now_us);
+        pacing_add_row(&p, others, 1000, now_us);
     assert_true(p.surge_until_us < now_us);
 }
 

@@ -28,7 +28,7 @@ static void write_lease(struct buf *ret, int64_t expires_ms)
     struct count_row value = {.count = 3};
     struct buf encoded = {0};
     struct ulid service = id_of(3);
-    state_clock(other, WALL, 0);
+    state_begin_step(other, WALL, 0);
     count_row_encode(&encoded, &value);
     assert_int_equal(state_put(other, TABLE_ID_COUNT, ulid_bytes(&service), buf_bytes(&encoded),
                                /* major= */ 0, expires_ms),
@@ -247,7 +247,7 @@ static void write_member(struct buf *ret)
     struct state *other = state_new(&config);
     struct buf encoded = {0};
     struct ulid id = id_of(2);
-    state_clock(other, WALL, 0);
+    state_begin_step(other, WALL, 0);
     member_row_encode(&encoded, &value);
     assert_int_equal(state_put(other, TABLE_ID_MEMBER, ulid_bytes(&id), buf_bytes(&encoded), 0, 0),
                      STATE_DONE);

@@ -10,7 +10,7 @@ static struct sign_pair pair_of(uint8_t number)
     struct key32 seed = seed_of(number);
     struct sign_pair pair;
 
-    keys_sign_pair(&pair, &seed);
+    keys_make_sign_pair(&pair, &seed);
     return pair;
 }
 
@@ -63,7 +63,7 @@ static void any_peer_can_check_a_chain(void **state)
     assert_int_equal(certificate_verify(&facts, encoded, &trust, NOW_MS, &w.mem), 0);
     assert_true(bytes_equal_str(facts.body.name, "alpha"));
     assert_int_equal(facts.body.kind, PRINCIPAL_KIND_NODE);
-    keys_curve_pair(&curve, &alpha);
+    keys_make_curve_pair(&curve, &alpha);
     assert_true(keys_equal(&facts.curve, &curve.public_key));
     assert_true(facts.expires_ms == EXPIRES_MS);
     struct ulid grant = id_of(77);

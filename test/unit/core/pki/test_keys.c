@@ -20,7 +20,7 @@ static void an_identity_comes_from_its_seed(void **state)
     struct sign_pair pair;
 
     memcpy(seed.b, rfc_seed, sizeof(seed.b));
-    keys_sign_pair(&pair, &seed);
+    keys_make_sign_pair(&pair, &seed);
     assert_memory_equal(pair.public_key.b, rfc_public, 32);
 }
 
@@ -31,8 +31,8 @@ static void both_curve_key_derivations_agree(void **state)
     struct sign_pair pair;
     struct curve_pair curve, again;
 
-    keys_sign_pair(&pair, &seed);
-    keys_curve_pair(&curve, &pair);
+    keys_make_sign_pair(&pair, &seed);
+    keys_make_curve_pair(&curve, &pair);
     assert_int_equal(keys_curve_public(&public_key, &pair.public_key), 0);
     assert_true(keys_equal(&public_key, &curve.public_key));
     keys_curve_pair_from_secret(&again, &curve.secret);
@@ -58,8 +58,8 @@ static void a_signature_holds_for_one_context_body_and_key(void **state)
     uint8_t sig[KEYS_SIGNATURE_BYTES];
     struct bytes body = bytes_str("hello"), signature = bytes_of(sig, sizeof(sig));
 
-    keys_sign_pair(&a, &a_seed);
-    keys_sign_pair(&b, &b_seed);
+    keys_make_sign_pair(&a, &a_seed);
+    keys_make_sign_pair(&b, &b_seed);
     keys_sign(sig, "kith grant", body, &a);
     assert_true(keys_verify(signature, "kith grant", body, &a.public_key));
     assert_false(keys_verify(signature, "kith certificate", body, &a.public_key));

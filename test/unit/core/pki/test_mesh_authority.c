@@ -19,7 +19,7 @@ static struct node node_of(uint8_t number, struct world *w)
     struct node n = {.id = id_of(number)};
     struct key32 seed = seed_of(number);
 
-    keys_sign_pair(&n.identity, &seed);
+    keys_make_sign_pair(&n.identity, &seed);
     mesh_authority_derive(&n.authority, &n.id, &seed);
     mesh_authority_make_row(&n.row, &n.authority, &w->cluster, &n.identity, &w->mem);
     return n;
@@ -121,7 +121,7 @@ static void ca_certificate_is_small(void **state)
     world_init(&w, 1);
     struct node n = node_of(5, &w);
 
-    mesh_authority_certificate(&pem, &n.row, &n.id);
+    mesh_authority_write_cert(&pem, &n.row, &n.id);
     assert_true(pem.len * 20 < 16384);
     buf_deinit(&pem);
     world_deinit(&w);

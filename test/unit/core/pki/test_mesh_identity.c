@@ -33,10 +33,10 @@ static void host_init(struct host *h, uint8_t number, struct world *w)
     struct mesh_authority_row row;
 
     *h = (struct host){.id = id_of(number)};
-    keys_sign_pair(&identity, &seed);
+    keys_make_sign_pair(&identity, &seed);
     mesh_authority_derive(&h->authority, &h->id, &seed);
     mesh_authority_make_row(&row, &h->authority, &w->cluster, &identity, &w->mem);
-    mesh_authority_certificate(&h->pem, &row, &h->id);
+    mesh_authority_write_cert(&h->pem, &row, &h->id);
 }
 
 static gnutls_datum_t datum(const struct buf *b)
@@ -75,7 +75,7 @@ static const struct mesh_identity api = {.service = {(const uint8_t *)"api", 3},
 static const char *name_of(struct buf *mem, const struct mesh_identity *who, const struct host *h)
 {
     buf_reset(mem);
-    mesh_identity_name(mem, who, &h->id);
+    mesh_identity_write_name(mem, who, &h->id);
     return buf_cstr(mem);
 }
 
@@ -116,15 +116,15 @@ static void a_host_cannot_issue_for_another_ones_names(void **state)
     const struct key32 *key = &liar.authority.pair.public_key;
     struct mesh_domain domain = mesh_domain(&liar.id);
 
-    x509_body(&body, &(struct x509){.issuer = bytes_of(domain.s, ULID_TEXT_LEN),
-                                    .subject = api.service,
-                                    .issuer_key = key,
-                                    .key = key,
-                                    .until_s = NOW_S + 3600,
-                                    .dns = bytes_str(name_of(&name, &api, &victim)),
-                                    .uri = bytes_str("spiffe://a.example/b")});
+    x509_write_body(&body, &(struct x509){.issuer = bytes_of(domain.s, ULID_TEXT_LEN),
+                                          .subject = api.service,
+                                          .issuer_key = key,
+                                          .key = key,
+                                          .until_s = NOW_S + 3600,
+                                          .dns = bytes_str(name_of(&name, &api, &victim)),
+                                          .uri = bytes_str("spiffe://a.example/b")});
     keys_sign_plain(signature, buf_bytes(&body), &liar.authority.pair);
-    x509_certificate(&whole, buf_bytes(&body), signature);
+    x509_write_certificate(&whole, buf_bytes(&body), signature);
     armor_write(&pem, X509_LABEL, buf_bytes(&whole));
     assert_true(judge(&pem, &liar, name.data ? buf_cstr(&name) : "", NOW_S) & GNUTLS_CERT_INVALID);
     buf_deinit(&pem);

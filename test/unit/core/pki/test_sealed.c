@@ -22,7 +22,7 @@ static void test_a_key_opens_for_its_recipient_alone(void **state)
     uint8_t box[SEALED_KEY_BYTES];
 
     (void)state;
-    assert_true(sealed_key(box, &key, &to.public_key, &own));
+    assert_true(sealed_key_make(box, &key, &to.public_key, &own));
     assert_int_equal(crypto_box_seal_open(found.b, box, sizeof(box), to.public_key.b, to.secret.b),
                      0);
     assert_memory_equal(&found, &key, sizeof(key));
@@ -33,7 +33,7 @@ static void test_a_key_opens_for_its_recipient_alone(void **state)
         assert_false(sealed_key_open(&found, bytes_of(box, sizeof(box)), &to));
         box[i] ^= 1;
     }
-    assert_false(sealed_key(box, &key, &(struct key32){{0}}, &own));
+    assert_false(sealed_key_make(box, &key, &(struct key32){{0}}, &own));
 }
 
 /* Two boxes with one such key and one recipient would share a key stream. */
@@ -44,7 +44,7 @@ static void test_no_two_boxes_share_their_one_time_key(void **state)
 
     (void)state;
     for (unsigned i = 0; i < 8; i++) {
-        assert_true(sealed_key(boxes[i], &keys[i & 1], &to[i >> 1 & 1], &keys[i >> 2]));
+        assert_true(sealed_key_make(boxes[i], &keys[i & 1], &to[i >> 1 & 1], &keys[i >> 2]));
         for (unsigned k = 0; k < i; k++)
             assert_memory_not_equal(boxes[i], boxes[k], sizeof(struct key32));
     }
@@ -65,7 +65,7 @@ static void test_values_of_any_length_round_trip(void **state)
         struct bytes value = bytes_of(data, i < 300 ? i : sizeof(data));
 
         rng_bytes(&rng, key.b, sizeof(key.b));
-        struct bytes sealed = sealed_value(name, value, &key, &mem);
+        struct bytes sealed = sealed_value_make(name, value, &key, &mem);
 
         assert_int_equal(sealed.len, value.len / 128 * 128 + 128 + 16);
         assert_true(sealed_value_open(&found, name, sealed, &key, &mem));

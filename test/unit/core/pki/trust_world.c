@@ -24,7 +24,7 @@ void world_init(struct world *w, uint8_t number)
     struct key32 issuer = seed_of(number), ring = seed_of((uint8_t)(number + 1));
 
     *w = (struct world){.cluster = id_of(number)};
-    keys_sign_pair(&w->issuer, &issuer);
+    keys_make_sign_pair(&w->issuer, &issuer);
     keys_curve_pair_from_secret(&w->ring, &ring);
 }
 

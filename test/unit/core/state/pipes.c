@@ -130,9 +130,9 @@ static void end_step(struct pipes *p, uint8_t number)
     size_t n = state_take_changes(b->state, &changes);
 
     for (size_t i = 0; i < n; i++)
-        members_changed(b->members, changes[i], WALL, &before);
+        members_apply_row(b->members, changes[i], WALL, &before);
     if (b->stores && state_take_batch(b->state, &store))
-        state_stored(b->state, store.items[0].store.token);
+        state_on_stored(b->state, store.items[0].store.token);
     effects_deinit(&store);
     for (size_t i = 0; i < b->out.count; i++) {
         const struct effect *e = &b->out.items[i];
@@ -150,7 +150,7 @@ static void begin_step(struct pipes *p, uint8_t number)
     struct peer_box *b = box(p, number);
 
     end_step(p, number); /* what the test wrote itself */
-    state_clock(b->state, WALL + p->now_us, 0);
+    state_begin_step(b->state, WALL + p->now_us, 0);
     b->turn.now_us = p->now_us;
     b->turn.wall_us = WALL + p->now_us;
 }
@@ -232,7 +232,7 @@ static void step(struct pipes *p)
         if (sync_deadline(box(p, i)->sync) > p->now_us)
             continue;
         begin_step(p, i);
-        sync_time(box(p, i)->sync, &box(p, i)->turn);
+        sync_on_timer(box(p, i)->sync, &box(p, i)->turn);
         end_step(p, i);
     }
 }

@@ -35,7 +35,7 @@ struct state *node_new(uint8_t number)
     struct state_config config = {.cluster = id_of(200), .self = id_of(number), .incarnation = 1};
     struct state *s = state_new(&config);
 
-    state_clock(s, WALL, 0);
+    state_begin_step(s, WALL, 0);
     return s;
 }
 

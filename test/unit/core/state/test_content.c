@@ -13,7 +13,7 @@ static struct state *sharing(unsigned id, struct contents *shared)
         .cluster = id_of(250), .self = id_of((uint8_t)id), .incarnation = 1, .shared = shared};
     struct state *s = state_new(&config);
 
-    state_clock(s, WALL, 0);
+    state_begin_step(s, WALL, 0);
     return s;
 }
 
@@ -68,7 +68,7 @@ static void take_changes(struct state *s, struct members *members)
     size_t n = state_take_changes(s, &rows);
 
     for (size_t i = 0; i < n; i++)
-        members_changed(members, rows[i], WALL, &before);
+        members_apply_row(members, rows[i], WALL, &before);
 }
 
 static void shared_row_is_decoded_once(void **unused)
@@ -109,8 +109,8 @@ static void dropped_row_appears_deleted_only_in_its_own_state(void **unused)
                      0);
     assert_int_equal(state_merge(b, state_get(a, TABLE_ID_MEMBER, id_key(&id))->record), 0);
     (void)state_take_changes(a, &rows);
-    state_clock(a, WALL + 2 * KITH_SEC, 0);
-    state_time(a);
+    state_begin_step(a, WALL + 2 * KITH_SEC, 0);
+    state_on_timer(a);
     assert_int_equal(state_take_changes(a, &rows), 1);
     assert_true(rows[0]->flags & ROW_TOMBSTONE);
     assert_null(state_get(a, TABLE_ID_MEMBER, id_key(&id)));

@@ -79,7 +79,7 @@ static void items_are_found_and_walked_by_key_hash(void **unused)
 
     size_t n = 0;
     uint64_t from = 0;
-    for (struct digest_item *at; (at = digest_from(&d, from, NULL)) != NULL; n++) {
+    for (struct digest_item *at; (at = digest_seek(&d, from, NULL)) != NULL; n++) {
         assert_true(at->key_hash >= from);
         if (at->key_hash == UINT64_MAX)
             break;
@@ -108,7 +108,7 @@ static void rows_with_colliding_key_hashes_coexist(void **unused)
     assert_int_equal(n, 100);
     for (size_t i = 0; i < 100; i++)
         digest_remove(&d, &items[i]);
-    assert_null(digest_from(&d, 0, NULL));
+    assert_null(digest_seek(&d, 0, NULL));
     assert_int_equal(digest_sum(&d, 0, 0).digest, 0);
     digest_deinit(&d);
 }

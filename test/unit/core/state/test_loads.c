@@ -23,7 +23,7 @@ static uint16_t held(const struct loads *l, uint8_t host, kith_time now_us)
 {
     struct ulid id = id_of(host);
     struct load_value v;
-    return loads_host(l, &id, now_us, &v) ? v.value : 0;
+    return loads_get_host(l, &id, now_us, &v) ? v.value : 0;
 }
 
 /* Reports are compared by age. A slightly newer one may be the same report over a faster path. */
@@ -65,12 +65,12 @@ static void old_reports_expire(void **unused)
     struct ulid id = id_of(1);
     struct load_value v;
     put(l, 1, 10, KITH_SEC, KITH_SEC);
-    assert_true(loads_host(l, &id, 31 * KITH_SEC, &v));
+    assert_true(loads_get_host(l, &id, 31 * KITH_SEC, &v));
     assert_int_equal(v.measured_us, KITH_SEC);
-    assert_false(loads_host(l, &id, KITH_SEC + LOADS_TTL, &v));
+    assert_false(loads_get_host(l, &id, KITH_SEC + LOADS_TTL, &v));
     loads_expire(l, KITH_SEC + LOADS_TTL);
     assert_int_equal(loads_count(l), 0);
-    assert_false(loads_host(NULL, &id, KITH_SEC, &v));
+    assert_false(loads_get_host(NULL, &id, KITH_SEC, &v));
     loads_free(l);
 }
 
@@ -118,7 +118,7 @@ static void direct_reports_are_used_but_not_forwarded(void **unused)
     assert_false(loads_next_pending(l, &at, 10 * KITH_SEC, &n));
     near = value_of(40, 5 * KITH_SEC);
     assert_true(loads_put(l, loads_host_key(&id), &near, 1, 10 * KITH_SEC));
-    assert_true(loads_host(l, &id, 10 * KITH_SEC, &got));
+    assert_true(loads_get_host(l, &id, 10 * KITH_SEC, &got));
     assert_int_equal(got.value, 50);
     assert_int_equal(got.measured_us, 9 * KITH_SEC);
     loads_free(l);

@@ -33,7 +33,7 @@ static void settle(struct view *v)
 
     v->changed = false;
     for (size_t i = 0; i < n; i++)
-        v->changed |= members_changed(v->members, changes[i], WALL + 7 - v->ago_us, &v->before);
+        v->changed |= members_apply_row(v->members, changes[i], WALL + 7 - v->ago_us, &v->before);
 }
 
 static struct bytes full_member(const char *name, bool left)
@@ -72,7 +72,7 @@ static void says(struct view *v, uint8_t number, uint64_t incarnation, struct by
 
     config.incarnation = incarnation;
     struct state *s = state_new(&config);
-    state_clock(s, WALL, 0);
+    state_begin_step(s, WALL, 0);
     assert_int_equal(state_put(s, TABLE_ID_MEMBER, id_key(&id), value, 0, 0), 0);
     push_to(s, v->state);
     state_free(s);
@@ -131,7 +131,7 @@ static void accused_late(struct view *v, uint8_t by, uint8_t number, kith_time a
 
     verdict_row_encode(&value, &row);
     struct state *s = state_new(&config);
-    state_clock(s, WALL, 0);
+    state_begin_step(s, WALL, 0);
     assert_int_equal(state_put(s, TABLE_ID_VERDICT, id_key(&id), buf_bytes(&value), 1, 0), 0);
     push_to(s, v->state);
     state_free(s);
@@ -165,18 +165,18 @@ static void cluster_level_is_that_of_the_oldest_member_that_may_return(void **un
     (void)unused;
     struct view v = view_new();
 
-    assert_int_equal(members_feature(v.members), 0);
+    assert_int_equal(members_feature_level(v.members), 0);
     says(&v, 1, 1, member_of_level(3, false));
     says(&v, 2, 1, member_of_level(2, false));
-    assert_int_equal(members_feature(v.members), 2);
+    assert_int_equal(members_feature_level(v.members), 2);
     accused(&v, 2, 1, false);
-    assert_int_equal(members_feature(v.members), 2); /* it may come back */
+    assert_int_equal(members_feature_level(v.members), 2); /* it may come back */
     accused(&v, 2, 1, true);
-    assert_int_equal(members_feature(v.members), 3);
+    assert_int_equal(members_feature_level(v.members), 3);
     says(&v, 3, 1, member_of_level(1, false));
-    assert_int_equal(members_feature(v.members), 1);
+    assert_int_equal(members_feature_level(v.members), 1);
     says(&v, 3, 2, member_of_level(1, true));
-    assert_int_equal(members_feature(v.members), 3);
+    assert_int_equal(members_feature_level(v.members), 3);
     view_free(&v);
 }
 
@@ -212,7 +212,7 @@ static void restarting_member_is_dead_immediately_but_expected_back(void **unuse
     assert_int_equal(node(&v, 1)->state, MEMBER_STATE_DEAD);
     assert_true(node(&v, 1)->restarting);
     assert_int_equal(members_restart_deadline(v.members, node(&v, 1)), WALL + 10 * KITH_SEC);
-    assert_int_equal(members_alive(v.members), 1);
+    assert_int_equal(members_alive_count(v.members), 1);
     accused(&v, 1, 1, false); /* by one who has not heard of it */
     assert_true(node(&v, 1)->restarting);
     says(&v, 1, 2, full_member("ann", false));
@@ -351,14 +351,14 @@ static void a_member_is_alive_until_a_verdict_and_again_after_a_refutation(void 
     assert_true(v.changed);
     assert_int_equal(v.before.state, MEMBER_STATE_ALIVE);
     assert_int_equal(node(&v, 1)->state, MEMBER_STATE_DEAD);
-    assert_int_equal(members_alive(v.members), 0);
+    assert_int_equal(members_alive_count(v.members), 0);
 
     says(&v, 1, 2, full_member("ann", false));
     assert_int_equal(v.before.state, MEMBER_STATE_DEAD);
     assert_true(bytes_equal_str(v.before.row->name, "ann")); /* still readable */
     assert_int_equal(node(&v, 1)->state, MEMBER_STATE_ALIVE);
     assert_int_equal(node(&v, 1)->incarnation, 2);
-    assert_int_equal(members_alive(v.members), 1);
+    assert_int_equal(members_alive_count(v.members), 1);
     view_free(&v);
 }
 
@@ -520,7 +520,7 @@ static void late_verdict_counts_only_if_not_refuted(void **unused)
     accused_late(&v, 3, 1, 10 * KITH_SEC);
     accused_late(&v, 3, 2, 10 * KITH_SEC);
     assert_false(v.changed);
-    assert_int_equal(members_alive(v.members), 3);
+    assert_int_equal(members_alive_count(v.members), 3);
     says(&v, 1, 2, full_member("ann", false));
     kith_time due_us = members_deadline_wall(v.members);
     assert_in_range(due_us, WALL, WALL + 2 * KITH_SEC);
@@ -529,7 +529,7 @@ static void late_verdict_counts_only_if_not_refuted(void **unused)
     assert_int_equal(node(&v, 2)->state, MEMBER_STATE_DEAD);
     assert_false(members_expire(v.members, due_us, &v.before));
     assert_int_equal(node(&v, 1)->state, MEMBER_STATE_ALIVE);
-    assert_int_equal(members_dead(v.members), 1);
+    assert_int_equal(members_dead_count(v.members), 1);
     assert_int_equal(members_deadline_wall(v.members), KITH_NEVER);
     view_free(&v);
 }

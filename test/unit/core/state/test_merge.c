@@ -53,7 +53,7 @@ static const struct row *any_like(const struct pool *p, const struct row *row, s
 
 static const struct row *join(const struct row *a, const struct row *b, struct arena *mem)
 {
-    return row_order(a, b, mem) < 0 ? b : a;
+    return row_compare(a, b, mem) < 0 ? b : a;
 }
 
 static bool same(const struct row *a, const struct row *b)
@@ -318,7 +318,7 @@ static void decide(struct state *by, enum table_id table, struct bytes key, stru
     struct buf draft = {0};
 
     assert_int_equal(state_draft(by, table, key, value, &draft), 0);
-    assert_false(state_is_ahead(to, buf_bytes(&draft)));
+    assert_false(state_is_record_ahead(to, buf_bytes(&draft)));
     assert_false(state_includes(to, buf_bytes(&draft)));
     assert_int_equal(state_commit_draft(by, buf_bytes(&draft)), 0);
     assert_int_equal(state_merge(to, buf_bytes(&draft)), 0);
@@ -337,9 +337,9 @@ static void hear_clocks(struct state *s, kith_time their_wall_us)
 /* The clock that nobody sets began at WALL. */
 static void set_right(struct state *s, kith_time wall_us)
 {
-    state_clock(s, wall_us, /* now_us= */ wall_us - WALL);
+    state_begin_step(s, wall_us, /* now_us= */ wall_us - WALL);
     hear_clocks(s, wall_us);
-    state_time(s);
+    state_on_timer(s);
 }
 
 /* Most clocks were ahead for a while, and one host finds only later than the others that its own is right. */
@@ -348,7 +348,7 @@ static void check_later_wins(enum table_id table, struct bytes key, struct bytes
 {
     struct state *fast = node_new(1), *late = node_new(2), *keeper = node_new(3);
 
-    state_clock(fast, WALL + 42 * KITH_MIN, 0);
+    state_begin_step(fast, WALL + 42 * KITH_MIN, 0);
     hear_clocks(late, WALL + 42 * KITH_MIN);
     decide(fast, table, key, former, late);
     set_right(fast, WALL + KITH_MIN);
@@ -356,7 +356,7 @@ static void check_later_wins(enum table_id table, struct bytes key, struct bytes
     copy_all(fast, keeper);
     decide(keeper, table, key, later, fast);
     set_right(late, WALL + 2 * KITH_MIN);
-    state_clock(keeper, WALL + 2 * KITH_MIN, 0);
+    state_begin_step(keeper, WALL + 2 * KITH_MIN, 0);
     copy_all(late, keeper);
     copy_all(keeper, late);
     assert_true(bytes_equal(state_get(keeper, table, key)->value, later));
@@ -409,12 +409,12 @@ static void write_from_a_wrong_clock_keeps_its_true_age(void **unused)
     struct buf value = {0};
     struct bytes key = bytes_str("a");
 
-    state_clock(fast, WALL + KITH_HOUR, 0); /* nobody has said yet that it is */
+    state_begin_step(fast, WALL + KITH_HOUR, 0); /* nobody has said yet that it is */
     key_row_encode(&value, &(struct key_row){.value = bytes_str("former")});
     assert_int_equal(state_put(fast, TABLE_ID_KEY, key, buf_bytes(&value), 0, 0), 0);
     buf_reset(&value);
     key_row_encode(&value, &(struct key_row){.value = bytes_str("later")});
-    state_clock(right, WALL + 10 * KITH_MS, 0);
+    state_begin_step(right, WALL + 10 * KITH_MS, 0);
     assert_int_equal(state_put(right, TABLE_ID_KEY, key, buf_bytes(&value), 0, 0), 0);
     set_right(fast, WALL + KITH_SEC);
     set_right(right, WALL + KITH_SEC);
@@ -462,7 +462,7 @@ static bool admissions_conflict(struct admission_row first, struct admission_row
     admission_row_encode(&b, &second);
     rows[0].value = buf_bytes(&a);
     rows[1].value = buf_bytes(&b);
-    bool ret = row_conflicts(&rows[0], &rows[1], &mem);
+    bool ret = row_is_conflict(&rows[0], &rows[1], &mem);
 
     buf_deinit(&a);
     buf_deinit(&b);

@@ -29,7 +29,7 @@ static void hear(struct house *h)
     size_t n = state_take_changes(h->state, &rows);
 
     for (size_t i = 0; i < n; i++)
-        members_changed(h->members, rows[i], h->turn.wall_us, &before);
+        members_apply_row(h->members, rows[i], h->turn.wall_us, &before);
 }
 
 static int put(struct state *s, enum table_id table, uint8_t key, struct bytes value)
@@ -64,7 +64,7 @@ static void set_up(struct house *h)
     assert_int_equal(put(other, TABLE_ID_MEMBER, OTHER, member_value("other")), 0);
     copy_all(other, h->state);
     hear(h);
-    assert_int_equal(members_alive(h->members), 2);
+    assert_int_equal(members_alive_count(h->members), 2);
     state_free(other);
 }
 
@@ -91,7 +91,7 @@ static void restore_service(struct house *h)
     state_free(lost);
     for (kith_time end_us = h->turn.now_us + 2 * RESTORE_QUIET; h->turn.now_us < end_us;
          h->turn.now_us += KITH_SEC / 2)
-        restore_time(h->restore, &h->turn, /* compared= */ true);
+        restore_on_timer(h->restore, &h->turn, /* compared= */ true);
     assert_int_equal(restore_deadline(h->restore), KITH_NEVER); /* it is dealt with */
 }
 
@@ -103,7 +103,7 @@ static void delete_and_forget(struct house *h)
     assert_int_equal(put(h->state, TABLE_ID_SERVICE, GONE, service_value("gone", 9)), 0);
     assert_int_equal(state_delete(h->state, TABLE_ID_SERVICE, ulid_bytes(&id), 0), 0);
     assert_true(state_collect(h->state, INT64_MAX / 2) >= 1);
-    assert_null(state_held(h->state, TABLE_ID_SERVICE, ulid_bytes(&id)));
+    assert_null(state_get_any(h->state, TABLE_ID_SERVICE, ulid_bytes(&id)));
 }
 
 /* What another member says it knows to be gone. */

@@ -24,7 +24,7 @@ static struct batch *batch_of(size_t n)
     struct batch *b = mem_alloc(sizeof(*b));
     struct ulid key[2] = {id_of(1)};
 
-    keys_sign_pair(&b->pair, &(struct key32){{1}});
+    keys_make_sign_pair(&b->pair, &(struct key32){{1}});
     for (size_t i = 0; i < n; i++) {
         struct buf out = {0};
 
@@ -124,7 +124,7 @@ static void wrong_key_is_distinguished_from_no_signature(void **unused)
     assert_int_equal(check(b, b->plain[0]), SIGNATURE_NONE);
     assert_true(signature_is_present(b->records[0], &b->mem));
     assert_false(signature_is_present(b->plain[0], &b->mem));
-    keys_sign_pair(&b->pair, &(struct key32){{2}});
+    keys_make_sign_pair(&b->pair, &(struct key32){{2}});
     assert_int_equal(check(b, b->records[0]), SIGNATURE_WRONG);
     batch_free(b);
 }

@@ -204,7 +204,7 @@ static void a_row_stays_readable_until_the_next_step(void **unused)
     const struct row *old = changes[0];
     put_count(s, &service, 2);
     assert_true(bytes_equal(old->value, count_value(1)));
-    state_clock(s, WALL + 1, 0); /* now it is gone */
+    state_begin_step(s, WALL + 1, 0); /* now it is gone */
     assert_int_equal(count_held(s, &service), 2);
     state_free(s);
 }
@@ -258,7 +258,7 @@ static void conflict_survives_a_restart_and_then_expires(void **unused)
     struct bytes name;
 
     assert_int_equal(state_put(a, TABLE_ID_COUNT, id_key(&service), count_value(10), 0, 0), 0);
-    state_clock(b, WALL + KITH_SEC, 0);
+    state_begin_step(b, WALL + KITH_SEC, 0);
     assert_int_equal(state_put(b, TABLE_ID_COUNT, id_key(&service), count_value(20), 0, 0), 0);
     push_to(a, b);
     assert_int_equal(state_conflicts(b, &kept), 1);
@@ -273,11 +273,11 @@ static void conflict_survives_a_restart_and_then_expires(void **unused)
 
     kith_time end = WALL + KITH_SEC + STATE_CONFLICTS_KEEP;
     assert_in_range(state_deadline_wall(again), end, end + KITH_SEC);
-    state_clock(again, end, 0);
-    state_time(again);
+    state_begin_step(again, end, 0);
+    state_on_timer(again);
     assert_int_equal(state_conflicts(again, &kept), 1);
-    state_clock(again, end + KITH_SEC, 0);
-    state_time(again);
+    state_begin_step(again, end + KITH_SEC, 0);
+    state_on_timer(again);
     assert_int_equal(state_conflicts(again, &kept), 0);
     effects_reset(&out);
     assert_true(state_take_batch(again, &out));
@@ -359,7 +359,7 @@ static void conflicts_are_bounded_and_the_newest_stay(void **unused)
     copy_all(a, b);
     assert_int_equal(state_conflicts(b, &kept), STATE_CONFLICTS_MAX);
     assert_true(bytes_equal(kept[0].row->key, id_key(&service)));
-    state_clock(b, WALL + 1, 0);
+    state_begin_step(b, WALL + 1, 0);
     state_free(a);
     state_free(b);
 }
@@ -372,7 +372,7 @@ static void placements_are_ordered_by_epoch(void **unused)
     struct bytes slot = bytes_of(key, 20);
 
     assert_int_equal(state_put(a, TABLE_ID_PLACEMENT, slot, placement_value(1), 4, 0), 0);
-    state_clock(b, WALL + KITH_SEC, 0);
+    state_begin_step(b, WALL + KITH_SEC, 0);
     assert_int_equal(state_put(b, TABLE_ID_PLACEMENT, slot, placement_value(2), 3, 0), 0);
     copy_all(b, a);
     copy_all(a, b);
@@ -398,7 +398,7 @@ static void immutable_row_keeps_the_first_write(void **unused)
     assert_int_equal(state_put(a, TABLE_ID_SPEC, spec, spec_value("one"), 0, 0), 0);
     assert_int_equal(state_put(a, TABLE_ID_SPEC, spec, spec_value("one"), 0, 0), STATE_OLD);
     assert_int_equal(state_put(a, TABLE_ID_SPEC, spec, spec_value("two"), 0, 0), STATE_IMMUTABLE);
-    state_clock(b, WALL + KITH_SEC, 0);
+    state_begin_step(b, WALL + KITH_SEC, 0);
     assert_int_equal(state_put(b, TABLE_ID_SPEC, spec, spec_value("two"), 0, 0), 0);
     struct bytes later = state_get(b, TABLE_ID_SPEC, spec)->record;
     assert_int_equal(state_merge(a, later), STATE_IMMUTABLE);
@@ -431,7 +431,7 @@ static void lowest_service_id_owns_a_name_until_released(void **unused)
     const struct conflict *kept;
 
     assert_int_equal(state_put(a, TABLE_ID_NAME, web, name_value(3), 0, 0), 0);
-    state_clock(b, WALL + KITH_SEC, 0);
+    state_begin_step(b, WALL + KITH_SEC, 0);
     assert_int_equal(state_put(b, TABLE_ID_NAME, web, name_value(7), 0, 0),
                      0); /* later, but higher */
     copy_all(a, b);
@@ -489,7 +489,7 @@ static void a_verdict_at_an_absurd_incarnation_is_refused(void **unused)
     struct state *a = node_new(1), *liar = node_new(2);
     struct ulid self = id_of(1);
     struct bytes verdict = verdict_value(false);
-    uint64_t highest = 1 + STATE_INCARNATION_LEAP;
+    uint64_t highest = 1 + STATE_INCARNATION_JUMP_MAX;
 
     state_put(a, TABLE_ID_MEMBER, id_key(&self), member_value("a"), 0, 0);
     assert_int_equal(
@@ -520,23 +520,23 @@ static void a_stamp_from_the_future_is_refused(void **unused)
     struct state *a = node_new(1), *b = node_new(2);
     struct ulid service = id_of(50), self = id_of(1);
 
-    state_clock(a, WALL + 10 * KITH_SEC, 0);
+    state_begin_step(a, WALL + 10 * KITH_SEC, 0);
     put_count(a, &service, 1);
     struct bytes near = state_get(a, TABLE_ID_COUNT, id_key(&service))->record;
     assert_int_equal(state_merge(b, near), 0);
     assert_int_equal(put_count(b, &service, 2), 0); /* still newer than what it saw */
     assert_int_equal(count_held(b, &service), 2);
 
-    state_clock(a, WALL + KITH_HOUR, 0);
+    state_begin_step(a, WALL + KITH_HOUR, 0);
     put_count(a, &service, 3);
     struct bytes far = state_get(a, TABLE_ID_COUNT, id_key(&service))->record;
     assert_int_equal(state_merge(b, far), STATE_AHEAD);
     assert_int_equal(count_held(b, &service), 2);
-    assert_int_equal(state_merged(b, STATE_AHEAD), 1);
+    assert_int_equal(state_merge_count(b, STATE_AHEAD), 1);
     state_put(a, TABLE_ID_MEMBER, id_key(&self), member_value("a"), 0, 0);
     struct bytes own = state_get(a, TABLE_ID_MEMBER, id_key(&self))->record;
     assert_int_equal(state_merge(b, own), 0); /* its own rows know no clock */
-    state_clock(b, WALL + KITH_HOUR, 0);
+    state_begin_step(b, WALL + KITH_HOUR, 0);
     assert_int_equal(state_merge(b, far), 0);
     state_free(a);
     state_free(b);
@@ -548,17 +548,17 @@ static void rows_are_restamped_after_the_clock_is_corrected(void **unused)
     struct state *a = node_new(1), *b = node_new(2);
     struct ulid service = id_of(50), peer = id_of(2);
 
-    state_clock(a, WALL + KITH_HOUR, 0);
+    state_begin_step(a, WALL + KITH_HOUR, 0);
     put_count(a, &service, 3);
     struct bytes far = state_get(a, TABLE_ID_COUNT, id_key(&service))->record;
     assert_int_equal(state_merge(b, far), STATE_AHEAD);
 
-    state_clock(a, WALL, 0);
-    state_time(a); /* nobody says yet which of the two times is right */
+    state_begin_step(a, WALL, 0);
+    state_on_timer(a); /* nobody says yet which of the two times is right */
     assert_int_equal(state_merge(b, state_get(a, TABLE_ID_COUNT, id_key(&service))->record),
                      STATE_AHEAD);
     state_add_clock_sample(a, &peer, WALL / KITH_MS);
-    state_time(a);
+    state_on_timer(a);
     assert_int_equal(count_held(a, &service), 3);
     assert_int_equal(state_merge(b, state_get(a, TABLE_ID_COUNT, id_key(&service))->record), 0);
     assert_int_equal(count_held(b, &service), 3);
@@ -574,12 +574,12 @@ static void a_clock_that_is_behind_moves_no_stamps(void **unused)
     struct state *s = node_new(1);
     struct ulid service = id_of(50), peer = id_of(2);
 
-    state_clock(s, WALL + KITH_HOUR, 0);
+    state_begin_step(s, WALL + KITH_HOUR, 0);
     put_count(s, &service, 3);
     uint64_t stamp = state_get(s, TABLE_ID_COUNT, id_key(&service))->version.minor;
-    state_clock(s, WALL, 0);
+    state_begin_step(s, WALL, 0);
     state_add_clock_sample(s, &peer, (WALL + KITH_HOUR) / KITH_MS);
-    state_time(s);
+    state_on_timer(s);
     assert_int_equal(state_get(s, TABLE_ID_COUNT, id_key(&service))->version.minor, stamp);
     state_free(s);
 }
@@ -592,16 +592,16 @@ static void clock_ahead_of_the_majority_does_not_stamp(void **unused)
     int64_t wall_ms = WALL / KITH_MS;
 
     state_add_clock_sample(s, &b, wall_ms - 3600000);
-    assert_true(state_clock_ahead(s));
+    assert_true(state_is_clock_ahead(s));
     state_add_clock_sample(s, &c, wall_ms);
-    assert_false(state_clock_ahead(s)); /* one against one */
+    assert_false(state_is_clock_ahead(s)); /* one against one */
     state_add_clock_sample(s, &d, wall_ms - 60000);
-    assert_true(state_clock_ahead(s));
+    assert_true(state_is_clock_ahead(s));
     assert_int_equal(put_count(s, &service, 1), STATE_AHEAD);
     assert_int_equal(state_put(s, TABLE_ID_MEMBER, id_key(&self), member_value("a"), 0, 0), 0);
 
-    state_clock(s, WALL - KITH_HOUR, 0); /* repaired: what was heard before says nothing now */
-    assert_false(state_clock_ahead(s));
+    state_begin_step(s, WALL - KITH_HOUR, 0); /* repaired: what was heard before says nothing now */
+    assert_false(state_is_clock_ahead(s));
     assert_int_equal(put_count(s, &service, 1), 0);
     state_free(s);
 }
@@ -613,7 +613,7 @@ static void clock_behind_the_majority_adopts_its_time(void **unused)
     struct ulid service = id_of(50), b = id_of(2), c = id_of(3);
     kith_time behind_us = 20 * KITH_MIN;
 
-    state_clock(right, WALL + behind_us, 0);
+    state_begin_step(right, WALL + behind_us, 0);
     put_count(right, &service, 3);
     struct bytes count = state_get(right, TABLE_ID_COUNT, id_key(&service))->record;
     assert_int_equal(state_merge(late, count), STATE_AHEAD);
@@ -639,7 +639,7 @@ static void clock_behind_the_majority_adopts_its_time(void **unused)
     assert_true(hlc_wall_us(state_get(late, TABLE_ID_COUNT, id_key(&other))->version.minor) >=
                 WALL + behind_us);
 
-    state_clock(late, WALL + behind_us, 0);
+    state_begin_step(late, WALL + behind_us, 0);
     state_add_clock_sample(late, &b, (WALL + behind_us) / KITH_MS);
     assert_int_equal(state_clock_skew(late), 0);
     state_free(late);
@@ -675,7 +675,7 @@ static void admission_is_accepted_with_any_timestamp(void **unused)
     struct buf value = {0};
 
     admission_row_encode(&value, &row);
-    state_clock(ahead, WALL + KITH_HOUR, 0);
+    state_begin_step(ahead, WALL + KITH_HOUR, 0);
     assert_int_equal(state_put(ahead, TABLE_ID_ADMISSION, bytes_of(key.b, sizeof(key.b)),
                                buf_bytes(&value), 0, 0),
                      0);
@@ -703,7 +703,7 @@ static void a_clock_that_was_set_back_does_not_lose_writes(void **unused)
 
     put_count(s, &service, 1);
     struct state *again = node_new(1);
-    state_clock(again, WALL - KITH_HOUR, 0);
+    state_begin_step(again, WALL - KITH_HOUR, 0);
     assert_int_equal(state_load(again, state_get(s, TABLE_ID_COUNT, id_key(&service))->record), 0);
     assert_int_equal(put_count(again, &service, 2), 0);
     copy_all(again, s);
@@ -727,14 +727,14 @@ static void rows_expire_on_all_peers_at_the_same_time(void **unused)
     copy_all(a, b);
     struct bytes record = state_get(a, TABLE_ID_COUNT, id_key(&service))->record;
     assert_int_equal(state_deadline_wall(b), end_ms * KITH_MS);
-    state_time(b);
+    state_on_timer(b);
     assert_int_equal(state_count(b), 2);
     state_take_changes(b, &changes);
     state_take_batch(b, &out);
     effects_reset(&out);
 
-    state_clock(b, end_ms * KITH_MS, 0);
-    state_time(b);
+    state_begin_step(b, end_ms * KITH_MS, 0);
+    state_on_timer(b);
     assert_int_equal(state_count(b), 1);
     assert_int_equal(state_take_changes(b, &changes), 1);
     assert_int_equal(changes[0]->flags, ROW_TOMBSTONE);
@@ -742,8 +742,8 @@ static void rows_expire_on_all_peers_at_the_same_time(void **unused)
     assert_int_equal(out.items[0].store.writes[0].value.len, 0);
     assert_int_equal(state_merge(b, record), STATE_OLD);
 
-    state_clock(b, (end_ms + 1000) * KITH_MS, 0);
-    state_time(b);
+    state_begin_step(b, (end_ms + 1000) * KITH_MS, 0);
+    state_on_timer(b);
     assert_int_equal(state_count(b), 0);
     assert_true(state_digest(b) == 0);
     assert_true(state_deadline_wall(b) == KITH_NEVER);
@@ -763,7 +763,7 @@ static void failed_store_is_retried(void **unused)
 
     put_count(s, &one, 1);
     state_take_batch(s, &out);
-    state_stored(s, out.items[0].store.token);
+    state_on_stored(s, out.items[0].store.token);
     put_count(s, &two, 2);
     state_put_local(s, bytes_str("node/incarnation"), bytes_str("5"));
     state_take_batch(s, &out);
@@ -772,17 +772,17 @@ static void failed_store_is_retried(void **unused)
     uint64_t failed = out.items[1].store.token;
     effects_reset(&out);
 
-    state_store_failed(s, failed);
-    state_store_failed(s, failed + 1);
+    state_on_store_failed(s, failed);
+    state_on_store_failed(s, failed + 1);
     assert_false(state_take_batch(s, &out)); /* not at once: a full disk stays full for a while */
     assert_true(state_deadline_wall(s) == WALL + KITH_SEC);
-    state_clock(s, WALL + KITH_SEC, 0);
+    state_begin_step(s, WALL + KITH_SEC, 0);
     assert_true(state_take_batch(s, &out));
     assert_int_equal(out.items[0].store.writes_n, 3);
     assert_int_equal(out.items[0].store.token, failed + 2);
-    state_stored(s, failed + 2);
-    state_store_failed(s, failed + 3); /* nothing was in it */
-    state_clock(s, WALL + 2 * KITH_SEC, 0);
+    state_on_stored(s, failed + 2);
+    state_on_store_failed(s, failed + 3); /* nothing was in it */
+    state_begin_step(s, WALL + 2 * KITH_SEC, 0);
     effects_reset(&out);
     state_take_batch(s, &out);
     assert_int_equal(out.items[0].store.writes_n, 0);
@@ -799,7 +799,7 @@ static void new_batch_includes_failed_writes(void **unused)
 
     put_count(s, &one, 1);
     state_take_batch(s, &out);
-    state_store_failed(s, out.items[0].store.token);
+    state_on_store_failed(s, out.items[0].store.token);
     put_count(s, &two, 2);
     effects_reset(&out);
     assert_true(state_take_batch(s, &out));
@@ -992,9 +992,9 @@ static void a_clock_that_was_set_back_drafts_nothing(void **unused)
 
     assert_int_equal(put_count(s, &service, 3), 0);
     assert_int_equal(state_draft(s, TABLE_ID_COUNT, id_key(&service), count_value(4), &draft), 0);
-    assert_false(state_is_ahead(s, buf_bytes(&draft)));
-    state_clock(s, WALL - KITH_MIN, 0);
-    assert_true(state_is_ahead(s, buf_bytes(&draft)));
+    assert_false(state_is_record_ahead(s, buf_bytes(&draft)));
+    state_begin_step(s, WALL - KITH_MIN, 0);
+    assert_true(state_is_record_ahead(s, buf_bytes(&draft)));
     assert_int_equal(state_commit_draft(s, buf_bytes(&draft)), STATE_AHEAD);
     buf_reset(&draft);
     assert_int_equal(state_draft(s, TABLE_ID_COUNT, id_key(&service), count_value(4), &draft),

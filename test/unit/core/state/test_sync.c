@@ -56,7 +56,7 @@ static void an_empty_peer_gets_a_snapshot_in_bounded_frames(void **unused)
     ask_peer(&p, 2, 1);
     assert_true(run_until_equal(&p, 20 * KITH_SEC));
     assert_true(p.longest <= SYNC_FRAME_BYTES + 500);
-    assert_true(p.under_way_most <= 2 * SYNC_CREDIT + 2);
+    assert_true(p.under_way_most <= 2 * SYNC_IN_FLIGHT_MAX + 2);
     assert_true(sync_counts(p.peers[1].sync)->rows_in < 20200); /* each once */
     pipes_deinit(&p);
 }
@@ -89,7 +89,7 @@ static uint64_t largest_merge(uint32_t shared, size_t overloaded, uint8_t asker)
 static void an_overloaded_peer_repairs_in_small_frames(void **unused)
 {
     (void)unused;
-    uint64_t limit = (uint64_t)SYNC_CREDIT * SYNC_SMALL_RECORDS;
+    uint64_t limit = (uint64_t)SYNC_IN_FLIGHT_MAX * SYNC_SMALL_RECORDS;
 
     assert_in_range(largest_merge(/* shared= */ 0, /* overloaded= */ 1, /* asker= */ 2), 1, limit);
     assert_in_range(largest_merge(/* shared= */ 5000, /* overloaded= */ 1, /* asker= */ 1), 1,
@@ -363,7 +363,7 @@ static void rows_are_not_sent_until_durable(void **unused)
     assert_true(sync_receive(p.peers[0].sync, &p.peers[0].turn, &in));
     assert_int_equal(p.peers[0].out.items[0].wait, token); /* under way is not stored */
     effects_reset(&p.peers[0].out);
-    state_stored(peer(&p, 1), token);
+    state_on_stored(peer(&p, 1), token);
     assert_true(sync_receive(p.peers[0].sync, &p.peers[0].turn, &in));
     assert_int_equal(p.peers[0].out.items[0].wait, 0);
     buf_deinit(&payload);
@@ -426,20 +426,20 @@ static void ownership_is_enforced_on_every_path(void **unused)
     /* pushed as a change */
     rows_encode(&payload, &(struct rows){.records = records, .records_n = 1});
     assert_int_equal(state_merge_rows(peer(&p, 1), buf_bytes(&payload), &ok), 0);
-    assert_int_equal(state_merged(peer(&p, 1), STATE_NOT_OWNER), 1);
+    assert_int_equal(state_merge_count(peer(&p, 1), STATE_NOT_OWNER), 1);
     /* pushed by repair */
     buf_reset(&payload);
     sync_push_encode(&payload, &(struct sync_push){.records = records, .records_n = 1});
     deliver(&p, 1, PRINCIPAL_KIND_NODE, WIRE_SYNC_PUSH, buf_bytes(&payload), 7);
-    assert_int_equal(state_merged(peer(&p, 1), STATE_NOT_OWNER), 2);
+    assert_int_equal(state_merge_count(peer(&p, 1), STATE_NOT_OWNER), 2);
     /* in a snapshot */
     fill(peer(&p, 2), 0, 500);
     ask_peer(&p, 1, 2);
-    for (int i = 0; i < 20 && state_merged(peer(&p, 1), STATE_NOT_OWNER) == 2; i++) {
+    for (int i = 0; i < 20 && state_merge_count(peer(&p, 1), STATE_NOT_OWNER) == 2; i++) {
         answer_forged(&p, buf_bytes(&forged));
         run_for(&p, KITH_MS);
     }
-    assert_true(state_merged(peer(&p, 1), STATE_NOT_OWNER) > 2);
+    assert_true(state_merge_count(peer(&p, 1), STATE_NOT_OWNER) > 2);
     /* from the disk */
     assert_int_equal(state_load(peer(&p, 1), buf_bytes(&forged)), STATE_BAD);
     const struct row *row = state_get(peer(&p, 1), TABLE_ID_MEMBER, id_key(&owner));
@@ -646,9 +646,9 @@ static uint64_t rare_comparisons(bool sees_equal_digests)
     sync_set_infrequent(p.peers[0].sync, true);
     for (unsigned second = 0; second < 1800; second++) {
         if (sees_equal_digests)
-            sync_saw_equal_digest(p.peers[0].sync);
+            sync_on_equal_digest(p.peers[0].sync);
         run_for(&p, KITH_SEC);
-        if (second == 2 * SYNC_EVERY_RARE / KITH_SEC)
+        if (second == 2 * SYNC_EVERY_INFREQUENT / KITH_SEC)
             assert_true(sync_has_caught_up(p.peers[0].sync));
     }
     uint64_t started = sync_counts(p.peers[0].sync)->started;

@@ -60,10 +60,10 @@ static void foreign_cluster_is_reported_with_the_sender(void **state)
     struct frame f;
 
     e.cluster = (struct ulid){{9}};
-    assert_int_equal(verdict(&e, &f), FRAME_CLUSTER);
+    assert_int_equal(verdict(&e, &f), FRAME_WRONG_CLUSTER);
     assert_true(ulid_equal(&f.envelope.sender, &e.sender));
     e.cluster = (struct ulid){{0}};
-    assert_int_equal(verdict(&e, &f), FRAME_CLUSTER);
+    assert_int_equal(verdict(&e, &f), FRAME_WRONG_CLUSTER);
 }
 
 static void a_hello_may_come_from_a_host_without_a_cluster(void **state)
@@ -75,7 +75,7 @@ static void a_hello_may_come_from_a_host_without_a_cluster(void **state)
     e.cluster = (struct ulid){{0}};
     assert_int_equal(verdict(&e, &f), 0);
     e.cluster = (struct ulid){{9}};
-    assert_int_equal(verdict(&e, &f), FRAME_CLUSTER);
+    assert_int_equal(verdict(&e, &f), FRAME_WRONG_CLUSTER);
 }
 
 static void client_request_may_omit_the_cluster(void **state)
@@ -87,7 +87,7 @@ static void client_request_may_omit_the_cluster(void **state)
     e.cluster = (struct ulid){{0}};
     assert_int_equal(verdict(&e, &f), 0);
     e.cluster = (struct ulid){{9}};
-    assert_int_equal(verdict(&e, &f), FRAME_CLUSTER);
+    assert_int_equal(verdict(&e, &f), FRAME_WRONG_CLUSTER);
 }
 
 static void host_without_a_cluster_accepts_any_cluster(void **state)
@@ -113,14 +113,14 @@ static void protocol_ranges_must_overlap(void **state)
 
     e.proto_min = FRAME_PROTO_MAX + 1;
     e.proto_max = FRAME_PROTO_MAX + 5;
-    assert_int_equal(verdict(&e, &f), FRAME_PROTO);
+    assert_int_equal(verdict(&e, &f), FRAME_BAD_PROTO);
     e.proto_min = FRAME_PROTO_MIN - 1;
     e.proto_max = FRAME_PROTO_MIN - 1;
-    assert_int_equal(verdict(&e, &f), FRAME_PROTO);
+    assert_int_equal(verdict(&e, &f), FRAME_BAD_PROTO);
     e.proto_max = FRAME_PROTO_MAX + 5;
     assert_int_equal(verdict(&e, &f), 0);
     e.format = FRAME_FORMAT + 1;
-    assert_int_equal(verdict(&e, &f), FRAME_PROTO);
+    assert_int_equal(verdict(&e, &f), FRAME_BAD_PROTO);
 }
 
 static void unknown_kind_is_distinguished_from_garbage(void **state)
@@ -129,7 +129,7 @@ static void unknown_kind_is_distinguished_from_garbage(void **state)
     struct envelope e = sample((enum wire_kind)60000);
     struct frame f;
 
-    assert_int_equal(verdict(&e, &f), FRAME_KIND);
+    assert_int_equal(verdict(&e, &f), FRAME_UNKNOWN_KIND);
     assert_int_equal(f.envelope.kind, 60000);
     e = sample(WIRE_PROBE);
     e.lane = WIRE_LANE_BULK;
@@ -164,10 +164,10 @@ static void sizes_are_limited_by_kind(void **state)
     envelope_encode(&out, &e);
     for (int i = 0; i < 100000; i++)
         buf_byte(&out, 0xc0);
-    assert_int_equal(frame_unpack(&f, buf_bytes(&out), &own_cluster, &err), FRAME_SIZE);
+    assert_int_equal(frame_unpack(&f, buf_bytes(&out), &own_cluster, &err), FRAME_TOO_LARGE);
     while (out.len <= FRAME_MAX_BYTES)
         buf_byte(&out, 0xc0);
-    assert_int_equal(frame_unpack(&f, buf_bytes(&out), &own_cluster, &err), FRAME_SIZE);
+    assert_int_equal(frame_unpack(&f, buf_bytes(&out), &own_cluster, &err), FRAME_TOO_LARGE);
     assert_true(frame_kind(WIRE_ROWS)->max_bytes > FRAME_MAX_BYTES);
     buf_deinit(&out);
 }

@@ -36,13 +36,13 @@ static void spellings_of_a_registry_name_one_secret(void **state)
 
     (void)state;
     for (size_t k = 0; k < sizeof(hub) / sizeof(*hub); k++)
-        assert_text(registry_login_secret(bytes_str(""), bytes_str(hub[k]), &mem),
+        assert_text(registry_login_secret_name(bytes_str(""), bytes_str(hub[k]), &mem),
                     "registry-docker-io");
-    assert_text(registry_login_secret(bytes_str("shop"), bytes_str("10.0.0.7:5000"), &mem),
+    assert_text(registry_login_secret_name(bytes_str("shop"), bytes_str("10.0.0.7:5000"), &mem),
                 "shop-registry-10-0-0-7-5000");
-    assert_true(label_ok(
-        registry_login_secret(bytes_str("a-prefix-of-21-letter"),
-                              bytes_str("123456789012.dkr.ecr.eu-central-1.amazonaws.com"), &mem)));
+    assert_true(label_is_valid(registry_login_secret_name(
+        bytes_str("a-prefix-of-21-letter"),
+        bytes_str("123456789012.dkr.ecr.eu-central-1.amazonaws.com"), &mem)));
     arena_deinit(&mem);
 }
 
@@ -59,16 +59,16 @@ static void similar_registries_get_different_secrets(void **state)
 
     (void)state;
     for (size_t k = 0; k < sizeof(pairs) / sizeof(*pairs); k++) {
-        struct bytes a = registry_login_secret(bytes_str(""), bytes_str(pairs[k][0]), &mem);
-        struct bytes b = registry_login_secret(bytes_str(""), bytes_str(pairs[k][1]), &mem);
+        struct bytes a = registry_login_secret_name(bytes_str(""), bytes_str(pairs[k][0]), &mem);
+        struct bytes b = registry_login_secret_name(bytes_str(""), bytes_str(pairs[k][1]), &mem);
 
-        assert_true(label_ok(a) && label_ok(b));
+        assert_true(label_is_valid(a) && label_is_valid(b));
         assert_false(bytes_equal(a, b));
     }
-    assert_text(registry_login_secret(bytes_str(""), bytes_str("eu-hub.example"), &mem),
+    assert_text(registry_login_secret_name(bytes_str(""), bytes_str("eu-hub.example"), &mem),
                 "registry-eu-hub-example-779a827d");
     assert_text(registry_login_normalize(bytes_str("ghcr.io\nuser"), &mem), "");
-    assert_false(label_ok(registry_login_secret(bytes_str(""), bytes_str("a b"), &mem)));
+    assert_false(label_is_valid(registry_login_secret_name(bytes_str(""), bytes_str("a b"), &mem)));
     arena_deinit(&mem);
 }
 

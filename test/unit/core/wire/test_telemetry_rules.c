@@ -39,9 +39,9 @@ static void a_signal_may_have_its_own_url(void **state)
                                    .traces_endpoint = bytes_str("http://b/t")};
     struct buf urls = {0};
 
-    assert_true(telemetry_rules_url(&urls, &s, TELEMETRY_SINK_OTLP_LOGS));
-    assert_true(telemetry_rules_url(&urls, &s, TELEMETRY_SINK_OTLP_TRACES));
-    assert_false(telemetry_rules_url(&urls, &s, TELEMETRY_SINK_SYSLOG));
+    assert_true(telemetry_rules_print_url(&urls, &s, TELEMETRY_SINK_OTLP_LOGS));
+    assert_true(telemetry_rules_print_url(&urls, &s, TELEMETRY_SINK_OTLP_TRACES));
+    assert_false(telemetry_rules_print_url(&urls, &s, TELEMETRY_SINK_SYSLOG));
     assert_string_equal(buf_cstr(&urls), "http://a/base/v1/logs"
                                          "http://b/t");
     buf_deinit(&urls);
@@ -92,14 +92,14 @@ static void syslog_addresses(void **state)
                                       "udp://a:514/", "tls://a:6514", "tcp://:1"};
     struct syslog_address a;
 
-    assert_true(telemetry_rules_syslog(&a, bytes_str("")));
+    assert_true(telemetry_rules_parse_syslog(&a, bytes_str("")));
     assert_true(a.transport == SYSLOG_UNIX && bytes_equal_str(a.host, "/dev/log"));
-    assert_true(telemetry_rules_syslog(&a, bytes_str("unix:///run/a.sock")));
+    assert_true(telemetry_rules_parse_syslog(&a, bytes_str("unix:///run/a.sock")));
     assert_true(a.transport == SYSLOG_UNIX && bytes_equal_str(a.host, "/run/a.sock"));
-    assert_true(telemetry_rules_syslog(&a, bytes_str("udp://[fd00::1]:514")));
+    assert_true(telemetry_rules_parse_syslog(&a, bytes_str("udp://[fd00::1]:514")));
     assert_true(a.transport == SYSLOG_UDP && bytes_equal_str(a.host, "fd00::1") && a.port == 514);
     for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++)
-        assert_false(telemetry_rules_syslog(&a, bytes_str(bad[i])));
+        assert_false(telemetry_rules_parse_syslog(&a, bytes_str(bad[i])));
 }
 
 int main(void)

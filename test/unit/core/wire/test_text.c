@@ -78,11 +78,11 @@ static void any_bytes_become_text(void **state)
 
     for (int i = 0; i < 256; i++)
         all[i] = (uint8_t)i;
-    assert_true(wire_text_ok(wire_text_make(&mem, bytes_of(all, 256), 10000)));
-    struct bytes made = wire_text_make(&mem, bytes_str("ok \xff!"), 100);
+    assert_true(wire_text_ok(wire_text_sanitize(&mem, bytes_of(all, 256), 10000)));
+    struct bytes made = wire_text_sanitize(&mem, bytes_str("ok \xff!"), 100);
     assert_true(bytes_equal_str(made, "ok \xef\xbf\xbd!"));
-    assert_true(bytes_equal_str(wire_text_make(&mem, bytes_str("ok \xff!"), 5), "ok "));
-    assert_true(bytes_equal_str(wire_text_make(&mem, bytes_str("漢字"), 5), "漢"));
+    assert_true(bytes_equal_str(wire_text_sanitize(&mem, bytes_str("ok \xff!"), 5), "ok "));
+    assert_true(bytes_equal_str(wire_text_sanitize(&mem, bytes_str("漢字"), 5), "漢"));
     arena_deinit(&mem);
 }
 

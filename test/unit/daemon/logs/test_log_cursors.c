@@ -37,7 +37,7 @@ static uint64_t assert_batch(struct log_cursors *c, size_t bytes, const char *ex
         }
     }
     assert_string_equal(buf_cstr(&found), expected);
-    log_cursors_sent(c);
+    log_cursors_mark_sent(c);
     buf_deinit(&found);
     arena_deinit(&batch.mem);
     return batch.gaps;
@@ -169,7 +169,7 @@ static void every_line_arrives_in_order_whatever_fails(void **state)
                 if (what == 15) /* it was refused */
                     continue;
                 receive_batch(&r, &batch);
-                log_cursors_sent(c);
+                log_cursors_mark_sent(c);
             } else if (what < 18) {
                 log_cursors_settle(c);
                 memcpy(r.stored, r.settling, sizeof(r.stored));

@@ -59,19 +59,19 @@ static void certificates_recover_once_the_file_is_complete(void **state)
     struct ingress_certs p;
     ingress_certs_init(&p, &entry, check);
     assert_true(ingress_certs_poll(&p)); /* there is no file yet */
-    assert_false(ingress_certs_usable(&p));
+    assert_false(ingress_certs_are_usable(&p));
     assert_non_null(strstr(buf_cstr(&p.error), "both.pem is broken"));
     assert_false(ingress_certs_poll(&p));
     put("good");
     assert_true(ingress_certs_poll(&p));
-    assert_true(ingress_certs_usable(&p));
+    assert_true(ingress_certs_are_usable(&p));
     assert_false(ingress_certs_poll(&p));
     put("good, too");
     assert_true(ingress_certs_poll(&p));
-    assert_true(ingress_certs_usable(&p));
+    assert_true(ingress_certs_are_usable(&p));
     put("bad");
     assert_true(ingress_certs_poll(&p));
-    assert_false(ingress_certs_usable(&p));
+    assert_false(ingress_certs_are_usable(&p));
     ingress_certs_deinit(&p);
 }
 
@@ -87,15 +87,15 @@ static void certificate_rejected_by_haproxy_is_invalid_until_changed(void **stat
     ingress_certs_init(&p, &entry, check);
     ingress_certs_poll(&p);
     assert_false(ingress_certs_blame(&p, "HAProxy says: cannot bind 127.77.0.1:5480"));
-    assert_true(ingress_certs_usable(&p));
+    assert_true(ingress_certs_are_usable(&p));
     snprintf(says, sizeof says, "HAProxy says: ee key too small '%s'", path);
     assert_true(ingress_certs_blame(&p, says));
-    assert_false(ingress_certs_usable(&p));
+    assert_false(ingress_certs_are_usable(&p));
     assert_false(ingress_certs_poll(&p));
-    assert_false(ingress_certs_usable(&p));
+    assert_false(ingress_certs_are_usable(&p));
     put("good, and longer");
     assert_true(ingress_certs_poll(&p));
-    assert_true(ingress_certs_usable(&p));
+    assert_true(ingress_certs_are_usable(&p));
     ingress_certs_deinit(&p);
 }
 
@@ -107,7 +107,7 @@ static void certificates_are_not_checked_without_https(void **state)
     struct ingress_certs p;
     ingress_certs_init(&p, &entry, check);
     assert_false(ingress_certs_poll(&p));
-    assert_true(ingress_certs_usable(&p));
+    assert_true(ingress_certs_are_usable(&p));
     assert_false(ingress_certs_blame(&p, path));
     ingress_certs_deinit(&p);
 }

@@ -19,7 +19,7 @@ static struct rig *begin(void)
 {
     struct rig *r = mem_alloc(sizeof *r);
     r->memory = mem_alloc(layout_bytes(&history_shape));
-    layout_make(r->memory, &history_shape);
+    layout_format(r->memory, &history_shape);
     assert_int_equal(history_open(&r->history, r->memory, layout_bytes(&history_shape)), 0);
     return r;
 }

@@ -13,7 +13,7 @@ static uint64_t full_in_hours(uint64_t free, int64_t lost_an_hour, uint64_t hour
     void *memory = mem_alloc(layout_bytes(&history_shape));
     struct history *h;
     struct disk_trend t = {0};
-    layout_make(memory, &history_shape);
+    layout_format(memory, &history_shape);
     assert_int_equal(history_open(&h, memory, layout_bytes(&history_shape)), 0);
     for (uint64_t s = NOW_S - hours * 3600; s < NOW_S; s += 60) {
         int64_t before = (int64_t)(NOW_S - s) * lost_an_hour / 3600;
@@ -21,7 +21,7 @@ static uint64_t full_in_hours(uint64_t free, int64_t lost_an_hour, uint64_t hour
                                   .value = (uint64_t)((int64_t)free + before)};
         history_add(h, s, &p, 1);
     }
-    uint64_t in = disk_trend_full_in(&t, h, NOW_S);
+    uint64_t in = disk_trend_time_to_full(&t, h, NOW_S);
     history_close(h);
     mem_free(memory);
     return in == METRIC_NONE ? METRIC_NONE : in / 1000000 / 3600;

@@ -25,7 +25,7 @@ static struct answered begin(void)
 {
     struct answered a = {0};
     a.memory = mem_alloc(layout_bytes(&history_shape));
-    layout_make(a.memory, &history_shape);
+    layout_format(a.memory, &history_shape);
     assert_int_equal(history_open(&a.history, a.memory, layout_bytes(&history_shape)), 0);
     for (uint64_t s = NOW_S - 600; s < NOW_S; s += 10) {
         add(&a, "host/cpu", s, s % 1000);
@@ -40,7 +40,7 @@ static void ask(struct answered *a, const char *series, struct get_history q)
     struct bytes one = bytes_str(series);
     q.series = &one;
     q.series_n = series[0] != '\0';
-    a->why = history_answer(a->history, &q, NOW_S * 1000ll + 1500, &a->values, &a->mem);
+    a->why = history_answer_query(a->history, &q, NOW_S * 1000ll + 1500, &a->values, &a->mem);
 }
 
 static void end(struct answered *a)

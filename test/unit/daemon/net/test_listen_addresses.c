@@ -11,7 +11,7 @@ static int parse(struct listen_addresses *ret, const char *bind, const char *adv
                                      .advertises_n = advertises.len > 0,
                                      .port_base = 5480};
     struct buf why = {0};
-    int result = listen_addresses_read(ret, &options, mem, &why);
+    int result = listen_addresses_parse(ret, &options, mem, &why);
 
     assert_int_equal(why.len > 0, result != 0);
     buf_deinit(&why);

@@ -21,7 +21,7 @@ static void frames_leave_in_the_order_they_came(void **state)
     assert_true(queue_peek(&q, &f, 0));
     assert_true(bytes_equal_str(f, "b"));
     queue_pop(&q);
-    assert_true(queue_empty(&q));
+    assert_true(queue_is_empty(&q));
     assert_int_equal(q.bytes, 0);
     queue_deinit(&q);
 }
@@ -59,7 +59,7 @@ static void a_frame_larger_than_the_queue_is_not_kept(void **state)
     struct queue q = a_queue(100, KITH_SEC);
     uint8_t big[200] = {0};
     queue_push(&q, bytes_of(big, sizeof big), 0);
-    assert_true(queue_empty(&q));
+    assert_true(queue_is_empty(&q));
     assert_int_equal(q.dropped_full, 1);
     queue_deinit(&q);
 }

@@ -35,8 +35,8 @@ static void open_stall(struct stall *s, int type, const char *domain, int events
     s->ctx = zmq_ctx_new();
     s->zap = NULL;
     pollset_init(&s->set);
-    s->socket = sockets_server(s->ctx, type, &keys, domain);
-    s->monitor = sockets_monitor(s->ctx, s->socket, events);
+    s->socket = sockets_new_server(s->ctx, type, &keys, domain);
+    s->monitor = sockets_new_monitor(s->ctx, s->socket, events);
     snprintf(uri, sizeof uri, "tcp://%s:%d", rig_address(1), PORT);
     assert_int_equal(zmq_bind(s->socket, uri), 0);
 }
@@ -55,7 +55,7 @@ static void close_stall(struct stall *s)
 static void turn_handler(struct stall *s, kith_time now_us)
 {
     pollset_wait(&s->set, /* until_us= */ 0);
-    zap_turn(s->zap, now_us);
+    zap_process(s->zap, now_us);
 }
 
 /* What became of the next handshake. */
@@ -81,7 +81,7 @@ static void *knock(const struct stall *s, int type)
     struct curve keys = {.own_public = stranger.public,
                          .own_secret = stranger.secret,
                          .ring_public = s->ring.public};
-    void *socket = sockets_client(s->ctx, type, &keys, bytes_of(NULL, 0));
+    void *socket = sockets_new_client(s->ctx, type, &keys, bytes_of(NULL, 0));
     snprintf(uri, sizeof uri, "tcp://%s:%d", rig_address(1), PORT);
     assert_int_equal(zmq_connect(socket, uri), 0);
     return socket;
@@ -150,7 +150,7 @@ static void a_handshake_succeeds_while_the_handler_replaces_its_socket(void **st
     void *second = knock(&s, ZMQ_DEALER);
     struct pollfd request = {.fd = s.set.epoll_fd, .events = POLLIN};
     assert_int_equal(poll(&request, 1, RIG_DEADLINE_US / KITH_MS), 1);
-    zap_turn(s.zap, now_us);
+    zap_process(s.zap, now_us);
     assert_int_equal(next_event(&s, now_us), ZMQ_EVENT_HANDSHAKE_SUCCEEDED);
 
     void *third = knock(&s, ZMQ_DEALER);
@@ -204,7 +204,7 @@ static void the_previous_socket_answers_a_late_request_and_then_closes(void **st
     now_us += ZAP_DRAIN_US;
     pollset_wait(&s.set, /* until_us= */ 0);
     send_request(late, ZAP_PUB, &key);
-    zap_turn(s.zap, now_us);
+    zap_process(s.zap, now_us);
     assert_int_equal(zap_deadline(s.zap), now_us + ZAP_TIMEOUT_US);
     assert_true(zap_admit(s.zap, &key, /* on= */ true));
     assert_accepted(late);

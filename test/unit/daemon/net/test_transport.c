@@ -131,7 +131,7 @@ static void bulk_and_member_frames_use_separate_sockets(void **state)
     open_pair(&p);
     send_text(p.t[0], uri_of(1, PORT_OFFSET(PORT_CLIENT)), WIRE_LANE_BULK, "much");
     struct event_frame f;
-    assert_true(await_frame(&p, 1, TRANSPORT_REST, &f));
+    assert_true(await_frame(&p, 1, TRANSPORT_OTHER, &f));
     assert_int_equal(f.socket, SOCKET_BULK);
     assert_false(transport_receive(p.t[1], TRANSPORT_MEMBER, clock_now_us(), &f));
     close_pair(&p);
@@ -429,7 +429,7 @@ static void daemon_threads_are_treated_as_local_clients(void **state)
     bool came = false;
     for (int i = 0; i < 1000 && !came; i++) {
         rig_turn(t);
-        came = transport_receive(t, TRANSPORT_REST, rig_now_us(), &f);
+        came = transport_receive(t, TRANSPORT_OTHER, rig_now_us(), &f);
     }
     assert_true(came);
     assert_int_equal(f.socket, SOCKET_LOCAL);

@@ -62,9 +62,9 @@ static bool see_endpoint(const struct lookup_row_ref *row, uint32_t i, uint32_t 
     snprintf(want_node, sizeof(want_node), "node-%u", round);
     if (!lookup_endpoint(row, i, &e))
         return false;
-    lookup_id(&e, LOOKUP_ENDPOINT_INSTANCE, id);
+    lookup_copy_id(&e, LOOKUP_ENDPOINT_INSTANCE, id);
     return e.weight == round && e.port == i && memcmp(id, &round, sizeof(round)) == 0 &&
-           lookup_text(row, e.addr, addr) && lookup_text(row, e.node_name, node) &&
+           lookup_copy_text(row, e.addr, addr) && lookup_copy_text(row, e.node_name, node) &&
            strcmp(addr, want_addr) == 0 && strcmp(node, want_node) == 0 &&
            lookup_has_tag(row, &e, "v1", 2) &&
            lookup_text_equals(row, e.port_name, i % 2 ? "http" : "admin", i % 2 ? 4 : 5);
@@ -90,7 +90,7 @@ struct lookups_seen lookups_see(const struct lookup_map *map, const char *name)
         seen.round = first.weight;
         for (uint32_t i = 0; i < row.endpoints; i++)
             seen.whole = seen.whole && see_endpoint(&row, i, first.weight);
-    } while (!lookup_unchanged(&row));
+    } while (!lookup_is_unchanged(&row));
     return seen;
 }
 

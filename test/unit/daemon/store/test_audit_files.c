@@ -104,7 +104,7 @@ static struct found find(struct get_audit question)
         question.offset = page.offset;
     } while (page.file && (!wanted || question.newest));
     audit_check_end(&check);
-    ret.bad = check.bad;
+    ret.bad = check.bad_line;
     audit_check_deinit(&check);
     buf_deinit(&lines);
     return ret;
@@ -139,7 +139,7 @@ static void lines_replayed_after_a_crash_are_stored_once(void **state)
     write_lines(1, "ada");
     (void)give();
     assert_int_equal(all().count, 4);
-    assert_int_equal(audit_files_last(&last, s.dir), 0);
+    assert_int_equal(audit_files_read_last(&last, s.dir), 0);
     assert_true(
         bytes_equal(buf_bytes(&last), bytes_of(s.lines.data + before, s.lines.len - before)));
     buf_deinit(&last);

@@ -101,17 +101,17 @@ static void growth_is_a_new_generation(void **state)
     assert_int_equal(lookup_file_publish(f), 0);
     struct lookup_map before = lookups_map(dir.path);
 
-    assert_false(lookup_map_retired(&before));
+    assert_false(lookup_map_is_retired(&before));
     for (uint32_t i = 0; i < 5000; i++) {
         snprintf(name, sizeof(name), "s%u", i);
         lookups_put(f, name, 4, i);
     }
-    assert_true(lookup_map_retired(&before));
-    assert_true(lookup_map_replaced(&before, temp_dir_path(&dir, LOOKUP_FILE_NAME)));
+    assert_true(lookup_map_is_retired(&before));
+    assert_true(lookup_map_is_replaced(&before, temp_dir_path(&dir, LOOKUP_FILE_NAME)));
     assert_true(lookups_see(&before, "first").whole);
     struct lookup_map after = lookups_map(dir.path);
 
-    assert_false(lookup_map_retired(&after));
+    assert_false(lookup_map_is_retired(&after));
     assert_true(after.generation > before.generation);
     assert_true(lookups_see(&after, "first").index == lookups_see(&before, "first").index);
     for (uint32_t i = 0; i < 5000; i++) {
@@ -169,10 +169,10 @@ static void previous_file_is_served_until_the_new_one_is_complete(void **state)
 
     f = lookups_file(dir.path);
     lookups_put(f, "same", 2, 1);
-    assert_false(lookup_map_replaced(&before, temp_dir_path(&dir, LOOKUP_FILE_NAME)));
+    assert_false(lookup_map_is_replaced(&before, temp_dir_path(&dir, LOOKUP_FILE_NAME)));
     lookups_put(f, "other", 2, 5);
     assert_int_equal(lookup_file_publish(f), 0);
-    assert_true(lookup_map_retired(&before));
+    assert_true(lookup_map_is_retired(&before));
     struct lookup_map after = lookups_map(dir.path);
 
     assert_true(lookups_see(&after, "same").index == same.index);

@@ -150,9 +150,9 @@ static void check_every_word(struct lookup_file *f, uint32_t before, uint32_t af
                 2); /* so that the next has a former row's place to be written over */
     memcpy(image, t->words, bytes);
     words.count = 0;
-    lookup_file_trace(f, record, &words);
+    lookup_file_set_trace(f, record, &words);
     lookups_put(f, "api", after, 3);
-    lookup_file_trace(f, NULL, NULL);
+    lookup_file_set_trace(f, NULL, NULL);
     assert_true(words.count > LOOKUP_ROW_HEAD);
     map.words = image;
     for (size_t i = 0; i <= words.count; i++) {
@@ -206,7 +206,7 @@ static void writer_may_crash_at_any_word_of_an_insert(void **state)
     memcpy(image, t->words, bytes);
     map.words = image;
     words.count = 0;
-    lookup_file_trace(f, record, &words);
+    lookup_file_set_trace(f, record, &words);
     lookups_put(f, "api", 3, 3);
     for (size_t i = 0; i <= words.count; i++) {
         struct lookups_seen api = lookups_see(&map, "api");

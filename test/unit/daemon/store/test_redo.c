@@ -166,7 +166,7 @@ static void sorting_keeps_the_last_value_of_each_key(void **state)
                                       {.writes = two, .writes_n = 2}};
     struct store_write *sorted;
 
-    assert_int_equal(redo_sorted(contents, 2, &sorted), 4);
+    assert_int_equal(redo_merge_writes(contents, 2, &sorted), 4);
     assert_true(bytes_equal_str(sorted[0].key, "a") && bytes_equal_str(sorted[0].value, "5"));
     assert_true(bytes_equal_str(sorted[1].key, "ab"));
     assert_true(bytes_equal_str(sorted[2].key, "b") && sorted[2].value.len == 0);

@@ -235,7 +235,7 @@ static void a_recycled_pid_is_not_adopted_and_not_harmed(void **state)
     rundir_path(run, h.data, "run", NULL);
     rundir_path(dir, run, ulid_text(&id).s, NULL);
     struct run_state s;
-    assert_true(rundir_state(dir, &s, &h.mem));
+    assert_true(rundir_read_state(dir, &s, &h.mem));
     host_close(&h);
     kill(runner, SIGKILL);
     waitpid(runner, NULL, 0);

@@ -20,9 +20,9 @@ static void the_queue_of_spans_is_bounded(void **state)
     struct arena mem = {0};
     uint32_t ppm;
 
-    assert_false(telemetry_sampling(t, &ppm) || telemetry_poll(t, &status, &mem));
+    assert_false(telemetry_get_sample_rate(t, &ppm) || telemetry_poll(t, &status, &mem));
     telemetry_handle_effect(t, &on);
-    assert_true(telemetry_sampling(t, &ppm) && ppm == 5);
+    assert_true(telemetry_get_sample_rate(t, &ppm) && ppm == 5);
     for (size_t i = 0; i < 3 * fit; i++)
         telemetry_queue_span(t, bytes_str(LINE));
     assert_true(telemetry_poll(t, &status, &mem));
@@ -32,7 +32,7 @@ static void the_queue_of_spans_is_bounded(void **state)
     assert_true(status.exports[0].sent == 0 && status.exports[0].error.len > 0);
     telemetry_handle_effect(t, &(struct effect){.kind = EFFECT_TELEMETRY});
     assert_true(telemetry_poll(t, &status, &mem) && status.exports_n == 0);
-    assert_false(telemetry_sampling(t, &ppm));
+    assert_false(telemetry_get_sample_rate(t, &ppm));
     telemetry_free(t);
     arena_deinit(&mem);
 }

@@ -58,7 +58,7 @@ static void rate_limit_releases_small_chunks(void **state)
     size_t largest;
     (void)state;
     for (size_t i = 0; i < sizeof rates / sizeof *rates; i++) {
-        struct pacer p = {.per_s = rates[i]};
+        struct pacer p = {.bytes_per_s = rates[i]};
         uint64_t sent = sent_within(&p, 10 * KITH_SEC, &largest);
         assert_in_range(sent, rates[i] * 10 / 100 * 97, rates[i] * 10 / 100 * 103);
         assert_true(largest <= rates[i] / 100 + 1);
@@ -69,7 +69,7 @@ static void rate_limit_releases_small_chunks(void **state)
 static void rate_is_sustained_despite_late_wakeups(void **state)
 {
     (void)state;
-    struct pacer p = {.per_s = 64000000};
+    struct pacer p = {.bytes_per_s = 64000000};
     uint64_t sent = 0;
     kith_time now_us = KITH_SEC;
     while (now_us < 11 * KITH_SEC) {
@@ -84,7 +84,7 @@ static void rate_is_sustained_despite_late_wakeups(void **state)
 static void idle_time_does_not_accumulate_credit(void **state)
 {
     (void)state;
-    struct pacer p = {.per_s = 1000000};
+    struct pacer p = {.bytes_per_s = 1000000};
     pacer_record_sent(&p, 5000, 0);
     assert_int_equal(pacer_allowance(&p, 1 << 20, 3600 * KITH_SEC), 10001);
 }

@@ -35,7 +35,7 @@ static void start(struct run *r, const char *script)
     r->plan.argv[0] = "sh";
     r->plan.argv[1] = "-c";
     r->plan.argv[2] = script;
-    r->plan.ended = on_ended;
+    r->plan.on_exit = on_ended;
     r->plan.arg = r;
     pollset_init(&r->set);
     if (program_start(&r->program, &r->set, &r->plan, &why) != 0)
@@ -132,7 +132,7 @@ static void missing_program_is_reported(void **state)
     (void)state;
     struct pollset set;
     struct program p = {0};
-    struct program_plan plan = {.argv = {"rsink", NULL}, .ended = on_ended};
+    struct program_plan plan = {.argv = {"rsink", NULL}, .on_exit = on_ended};
     struct buf why = {0};
     pollset_init(&set);
     assert_int_equal(program_start(&p, &set, &plan, &why), 1);

@@ -150,7 +150,7 @@ static void close_stage(struct stage *st)
 static void play_machine(struct stage *st)
 {
     struct event_frame f;
-    while (transport_receive(st->peer, TRANSPORT_REST, clock_now_us(), &f)) {
+    while (transport_receive(st->peer, TRANSPORT_OTHER, clock_now_us(), &f)) {
         struct ulid any = {0};
         struct frame frame;
         struct wire_error err;
@@ -160,7 +160,7 @@ static void play_machine(struct stage *st)
         struct effect_stream e = {
             .node = CALLER, .on = true, .route = f.route, .key = f.key, .frame = f.frame};
         assert_true(transport_add_bypass(st->peer, &e));
-        stream_set_effect(st->called.streams, &e);
+        stream_set_on_effect(st->called.streams, &e);
     }
 }
 
@@ -168,7 +168,7 @@ static void turn(struct stage *st)
 {
     struct side *sides[] = {&st->caller, &st->called};
     pollset_wait(transport_pollset(st->peer), clock_now_us() + KITH_MS);
-    transport_turn(st->peer, clock_now_us());
+    transport_process(st->peer, clock_now_us());
     play_machine(st);
     for (size_t i = 0; i < 2; i++) {
         pollset_wait(&sides[i]->set, clock_now_us() + KITH_MS);
@@ -358,10 +358,10 @@ static void a_member_that_dies_loses_its_streams(void **state)
     open_stage(&st);
     call_for(&st, &here, "test");
     AWAIT(&st, st.taken.in > 0);
-    stream_set_effect(st.called.streams, &(struct effect_stream){.node = {{7}}});
+    stream_set_on_effect(st.called.streams, &(struct effect_stream){.node = {{7}}});
     turn(&st);
     assert_false(st.taken.over); /* that was another one */
-    stream_set_effect(st.called.streams, &(struct effect_stream){.node = CALLER});
+    stream_set_on_effect(st.called.streams, &(struct effect_stream){.node = CALLER});
     assert_true(st.taken.over && st.taken.again);
     AWAIT(&st, here.over);
     assert_true(here.again);

@@ -193,7 +193,7 @@ static void pushed_names_are_normalized(void **state)
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++)
         assert_string_equal(
-            arena_str(&l.mem, image_reference_pushed(owner, bytes_str(cases[i][0]), &l.mem)),
+            arena_str(&l.mem, image_reference_for_push(owner, bytes_str(cases[i][0]), &l.mem)),
             cases[i][1]);
     assert_false(image_reference_is_pushed(bytes_str("pushed:stack/../app:1")));
 }

@@ -24,7 +24,7 @@ static void import(const char *compose, const struct image_facts *image, struct 
     }
     spec_errors_init(&errors, "f", buf_bytes(text), &l.mem);
     if (service_file_read(&file, buf_bytes(text), &l.mem, &errors))
-        fail_msg("%u: %s in\n%s", errors.list[0].at.line, errors.list[0].what, buf_cstr(text));
+        fail_msg("%u: %s in\n%s", errors.list[0].at.line, errors.list[0].message, buf_cstr(text));
     loading_end(&l);
 }
 

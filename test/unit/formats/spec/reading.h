@@ -33,7 +33,7 @@ static inline void assert_error(const struct reading *r, uint32_t i, const char 
 
     if (i < r->errors.count)
         snprintf(got, sizeof(got), "%u:%u: %s", r->errors.list[i].at.line,
-                 r->errors.list[i].at.column, r->errors.list[i].what);
+                 r->errors.list[i].at.column, r->errors.list[i].message);
     if (strncmp(got, expected, strlen(expected)))
         fail_msg("error %u is \"%s\", not \"%s...\"", i, got, expected);
 }
@@ -42,7 +42,7 @@ static inline void assert_only_error(const struct reading *r, const char *expect
 {
     assert_error(r, 0, expected);
     if (r->errors.count != 1)
-        fail_msg("more than one error, the second: %s", r->errors.list[1].what);
+        fail_msg("more than one error, the second: %s", r->errors.list[1].message);
 }
 
 #endif

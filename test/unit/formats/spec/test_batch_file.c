@@ -81,8 +81,8 @@ static void errors_are_reported(void **state)
         struct batch_file f;
 
         assert_int_equal(read_text(&f, wrong[k].text, &errors), SPEC_BAD);
-        if (!strstr(errors.list[0].what, wrong[k].says))
-            fail_msg("%s: %s", wrong[k].text, errors.list[0].what);
+        if (!strstr(errors.list[0].message, wrong[k].says))
+            fail_msg("%s: %s", wrong[k].text, errors.list[0].message);
     }
     arena_deinit(&mem);
 }

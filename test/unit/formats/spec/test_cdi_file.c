@@ -84,8 +84,8 @@ static void errors_name_their_cause(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         assert_int_equal(read_text(cases[i][0]), SPEC_BAD);
-        if (!strstr(errors.list[0].what, cases[i][1]))
-            fail_msg("%s: %s", cases[i][0], errors.list[0].what);
+        if (!strstr(errors.list[0].message, cases[i][1]))
+            fail_msg("%s: %s", cases[i][0], errors.list[0].message);
     }
 }
 

@@ -42,7 +42,7 @@ static void test_every_key(void **state)
     assert_true(bytes_equal_str(c.tags[0].value, "eu"));
     assert_int_equal(c.profile, CONFIG_PROFILE_WAN);
     assert_true(c.insecure);
-    assert_int_equal(c.horizon_us, 12 * KITH_HOUR);
+    assert_int_equal(c.forget_after_us, 12 * KITH_HOUR);
     reading_end(&r);
 }
 

@@ -99,13 +99,13 @@ static void invalid_settings_are_rejected_with_their_line(void **state)
 static void signals_are_named_as_in_docker(void **state)
 {
     (void)state;
-    assert_int_equal(signals_number(bytes_str("SIGWINCH")), 28);
-    assert_int_equal(signals_number(bytes_str("quit")), 3);
-    assert_int_equal(signals_number(bytes_str("2")), 2);
-    assert_int_equal(signals_number(bytes_str("RTMAX-1")), 63);
-    assert_int_equal(signals_number(bytes_str("RTMIN+31")), 0);
-    assert_int_equal(signals_number(bytes_str("TERMINATE")), 0);
-    assert_int_equal(signals_number(bytes_str("19")), 0);
+    assert_int_equal(signals_parse(bytes_str("SIGWINCH")), 28);
+    assert_int_equal(signals_parse(bytes_str("quit")), 3);
+    assert_int_equal(signals_parse(bytes_str("2")), 2);
+    assert_int_equal(signals_parse(bytes_str("RTMAX-1")), 63);
+    assert_int_equal(signals_parse(bytes_str("RTMIN+31")), 0);
+    assert_int_equal(signals_parse(bytes_str("TERMINATE")), 0);
+    assert_int_equal(signals_parse(bytes_str("19")), 0);
 }
 
 int main(void)

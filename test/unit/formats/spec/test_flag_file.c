@@ -21,7 +21,8 @@ static const char *read_text(const char *text)
     struct spec_errors errors;
 
     spec_errors_init(&errors, "flags.yaml", bytes_str(text), &mem);
-    return flag_file_read(&read_now, bytes_str(text), &mem, &errors) ? errors.list[0].what : NULL;
+    return flag_file_read(&read_now, bytes_str(text), &mem, &errors) ? errors.list[0].message
+                                                                     : NULL;
 }
 
 static const char *read_flag(const char *keys)

@@ -324,7 +324,7 @@ static void test_services_round_trip(void **state)
         reading_begin(&r, buf_cstr(&text));
         if (service_file_read(&file, r.text, &r.mem, &r.errors) != 0)
             fail_msg("%u:%u: %s in\n%s", r.errors.list[0].at.line, r.errors.list[0].at.column,
-                     r.errors.list[0].what, buf_cstr(&text));
+                     r.errors.list[0].message, buf_cstr(&text));
         service_spec_encode(&before, &spec);
         service_spec_encode(&after, &file.specs[0]);
         if (!bytes_equal(buf_bytes(&before), buf_bytes(&after)))

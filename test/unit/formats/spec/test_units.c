@@ -6,7 +6,7 @@ static void assert_duration(const char *text, int64_t us)
 {
     int64_t got;
 
-    assert_int_equal(units_duration_us(bytes_str(text), &got), 0);
+    assert_int_equal(units_parse_duration_us(bytes_str(text), &got), 0);
     assert_true(got == us);
 }
 
@@ -14,12 +14,12 @@ static int duration(const char *text)
 {
     int64_t us;
 
-    return units_duration_us(bytes_str(text), &us);
+    return units_parse_duration_us(bytes_str(text), &us);
 }
 
 static int size(const char *text, uint64_t *ret)
 {
-    return units_size_bytes(bytes_str(text), ret);
+    return units_parse_size(bytes_str(text), ret);
 }
 
 static void test_durations(void **state)
@@ -95,7 +95,7 @@ static void test_percentage_round_trips(void **state)
     for (size_t i = 0; i < sizeof(as_typed) / sizeof(*as_typed); i++) {
         uint32_t ppm = 0;
 
-        assert_int_equal(units_percent_ppm(bytes_str(as_typed[i]), &ppm), 0);
+        assert_int_equal(units_parse_percent(bytes_str(as_typed[i]), &ppm), 0);
         out.len = 0;
         units_print_percent(&out, ppm);
         assert_string_equal(buf_cstr(&out), as_typed[i]);
@@ -109,21 +109,21 @@ static void test_plain_numbers_and_percentages(void **state)
     uint64_t value;
     uint32_t ppm;
 
-    assert_int_equal(units_integer(bytes_str("42"), &value), 0);
+    assert_int_equal(units_parse_uint(bytes_str("42"), &value), 0);
     assert_true(value == 42);
-    assert_int_equal(units_integer(bytes_str("4.2"), &value), UNITS_BAD);
-    assert_int_equal(units_integer(bytes_str("four"), &value), UNITS_BAD);
-    assert_int_equal(units_millis(bytes_str("0.25"), &value), 0);
+    assert_int_equal(units_parse_uint(bytes_str("4.2"), &value), UNITS_BAD);
+    assert_int_equal(units_parse_uint(bytes_str("four"), &value), UNITS_BAD);
+    assert_int_equal(units_parse_millis(bytes_str("0.25"), &value), 0);
     assert_true(value == 250);
-    assert_int_equal(units_millis(bytes_str("500m"), &value), 0);
+    assert_int_equal(units_parse_millis(bytes_str("500m"), &value), 0);
     assert_true(value == 500);
-    assert_int_equal(units_millis(bytes_str("0.5m"), &value), UNITS_RANGE);
-    assert_int_equal(units_millis(bytes_str("50%"), &value), UNITS_UNKNOWN);
-    assert_int_equal(units_millis(bytes_str("x"), &value), UNITS_BAD);
-    assert_int_equal(units_percent_ppm(bytes_str("0.5%"), &ppm), 0);
+    assert_int_equal(units_parse_millis(bytes_str("0.5m"), &value), UNITS_RANGE);
+    assert_int_equal(units_parse_millis(bytes_str("50%"), &value), UNITS_UNKNOWN);
+    assert_int_equal(units_parse_millis(bytes_str("x"), &value), UNITS_BAD);
+    assert_int_equal(units_parse_percent(bytes_str("0.5%"), &ppm), 0);
     assert_int_equal(ppm, 5000);
-    assert_int_equal(units_percent_ppm(bytes_str("101%"), &ppm), UNITS_RANGE);
-    assert_int_equal(units_percent_ppm(bytes_str("x"), &ppm), UNITS_BAD);
+    assert_int_equal(units_parse_percent(bytes_str("101%"), &ppm), UNITS_RANGE);
+    assert_int_equal(units_parse_percent(bytes_str("x"), &ppm), UNITS_BAD);
 }
 
 int main(void)

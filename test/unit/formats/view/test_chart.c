@@ -7,7 +7,7 @@ static const char *figure(enum figure_unit unit, uint64_t value)
 {
     static struct buf out;
     buf_reset(&out);
-    chart_metric(&out, unit, value);
+    chart_print_value(&out, unit, value);
     return buf_cstr(&out);
 }
 
@@ -58,7 +58,7 @@ static void a_table_has_the_steps_that_were_measured(void **unused)
     struct buf out = {0};
     struct history_values one = values;
     one.series_n = 1;
-    chart_table(&out, &one);
+    chart_print_table(&out, &one);
     assert_string_equal(buf_cstr(&out), "TIME                  host/cpu\n"
                                         "2027-01-15T08:00:00Z       0 %\n"
                                         "2027-01-15T08:02:00Z     500 %\n"

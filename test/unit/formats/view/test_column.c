@@ -33,7 +33,7 @@ static void assert_shown(struct column c, const struct wire_struct *type, const 
     char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT | JSON_REAL_PRECISION(10));
     struct buf out = {0};
 
-    column_cell(&out, value);
+    column_print_cell(&out, value);
     assert_string_equal(text, json);
     assert_string_equal(buf_cstr(&out), cell);
     buf_deinit(&out);

@@ -14,7 +14,7 @@ static struct flag_arm play(struct flag_tally *t, struct rng *rng, unsigned user
         flag_tally_count(
             t, &(struct flag_report){.scored = true,
                                      .score = base + (rng_u64(rng) % 100 < percent ? score : 0)});
-    return flag_tally_arm(t);
+    return flag_tally_to_arm(t);
 }
 
 static unsigned covered(int64_t base, int64_t score)
@@ -30,7 +30,7 @@ static unsigned covered(int64_t base, int64_t score)
         struct flag_arm b = play(&tallies[1], &rng, 200, 25, base, score);
         struct flag_outcome o;
 
-        assert_true(flag_outcome(&b, &a, &o));
+        assert_true(flag_outcome_compare(&b, &a, &o));
         count += o.low <= truth && truth <= o.high;
     }
     return count;
@@ -54,8 +54,8 @@ static void test_few_or_equal_scores_are_inconclusive(void **state)
     struct flag_arm few = play(&tallies[0], &rng, 29, 50, 0, 1000);
     struct flag_arm equal = play(&tallies[1], &rng, 100, 0, 0, 1000);
 
-    assert_false(flag_outcome(&few, &equal, &o));
-    assert_false(flag_outcome(&equal, &equal, &o));
+    assert_false(flag_outcome_compare(&few, &equal, &o));
+    assert_false(flag_outcome_compare(&equal, &equal, &o));
 }
 
 int main(void)

@@ -41,7 +41,7 @@ static void stable_fields_are_present(void **state)
     }
 }
 
-/* column_field() asserts that each field exists, so walking all of them with any values will do. */
+/* column_find_field() asserts that each field exists, so walking all of them with any values will do. */
 static void every_thing_can_be_shown_in_every_format(void **state)
 {
     (void)state;

@@ -31,14 +31,14 @@ static void test_names_are_escaped(void **state)
     const struct sla_report r = {.services = &odd, .services_n = 1, .only_month = true};
     struct buf out = {0};
 
-    sla_report_csv(&out, &r);
+    sla_report_write_csv(&out, &r);
     assert_non_null(
         strstr(buf_cstr(&out), "\"'=1+\"\"<b>\",available,99.900 %,month,0.0000,0,12.50\r\n"));
     buf_reset(&out);
-    sla_report_html(&out, &r);
+    sla_report_write_html(&out, &r);
     assert_non_null(strstr(buf_cstr(&out), "<td>=1+&#34;&#60;b&#62;<td>"));
     buf_reset(&out);
-    sla_report_table(&out, &r);
+    sla_report_write_table(&out, &r);
     assert_non_null(strstr(buf_cstr(&out), "12.50"));
     buf_deinit(&out);
 }

@@ -97,17 +97,17 @@ static void followed_output_has_one_object_per_line(void **state)
     struct events events = {.events = e, .events_n = 2};
 
     assert_string_equal(
-        shown(WIRE_EVENTS, &events, (struct view_style){.format = VIEW_JSON, .shape = VIEW_MORE}),
+        shown(WIRE_EVENTS, &events, (struct view_style){.format = VIEW_JSON, .shape = VIEW_STREAM}),
         "{\"position\":1,\"at\":\"2026-11-21T10:04:05.678Z\",\"what\":\"joined\","
         "\"subject\":\"n1\",\"text\":\"\"}\n"
         "{\"position\":2,\"at\":null,\"what\":\"left\",\"subject\":\"\",\"text\":\"\"}"
         "\n");
     assert_string_equal(
         shown(WIRE_EVENTS, &(struct events){.events = e, .events_n = 1},
-              (struct view_style){.format = VIEW_TABLE, .shape = VIEW_MORE}),
+              (struct view_style){.format = VIEW_TABLE, .shape = VIEW_STREAM}),
         "2026-11-21T10:04:05.678Z  joined                n1                            -\n");
     assert_string_equal(shown(WIRE_EVENTS, &(struct events){0},
-                              (struct view_style){.format = VIEW_YAML, .shape = VIEW_MORE}),
+                              (struct view_style){.format = VIEW_YAML, .shape = VIEW_STREAM}),
                         "");
 }
 
@@ -222,7 +222,7 @@ static void the_graph_as_dot(void **state)
     struct service_graph g = sample_graph();
     struct buf out = {0};
 
-    view_dot(&out, &g);
+    view_write_dot(&out, &g);
     assert_string_equal(
         buf_cstr(&out),
         "digraph services {\n"

@@ -24,7 +24,8 @@ static void test_a_webhook_has_text_and_all_alerts(void **state)
     (void)state;
     struct buf out = {0};
 
-    view_alerts_webhook(&out, &(struct alert_list){.alerts = infos, .alerts_n = 2, .more = 9000});
+    view_alerts_write_webhook(&out,
+                              &(struct alert_list){.alerts = infos, .alerts_n = 2, .more = 9000});
     json_t *json = json_loads(buf_cstr(&out), 0, NULL);
     const char *text = json_string_value(json_object_get(json, "text"));
 
@@ -44,8 +45,8 @@ static void test_alert_text_cannot_inject_mail_headers(void **state)
     (void)state;
     struct buf out = {0};
 
-    view_alerts_mail(&out, &(struct alert_list){.alerts = infos, .alerts_n = 2},
-                     bytes_str("a@b\nBcc: c@d"));
+    view_alerts_write_mail(&out, &(struct alert_list){.alerts = infos, .alerts_n = 2},
+                           bytes_str("a@b\nBcc: c@d"));
     const char *text = buf_cstr(&out);
 
     assert_ptr_equal(
@@ -67,10 +68,10 @@ static void test_only_changed_alerts_are_printed_again(void **state)
                       changed[3];
     struct alert_list list = {.alerts = now, .alerts_n = 3};
 
-    assert_int_equal(view_alerts_changed(&seen, &list, changed), 2);
-    assert_int_equal(view_alerts_changed(&seen, &list, changed), 0);
+    assert_int_equal(view_alerts_list_changed(&seen, &list, changed), 2);
+    assert_int_equal(view_alerts_list_changed(&seen, &list, changed), 0);
     now[1].acked_by = bytes_str("ada");
-    assert_int_equal(view_alerts_changed(&seen, &list, changed), 1);
+    assert_int_equal(view_alerts_list_changed(&seen, &list, changed), 1);
     assert_true(bytes_equal_str(changed[0].id, "b"));
 }
 

@@ -28,7 +28,7 @@ static void chart_has_a_forecast_line(void **unused)
     struct buf out = {0};
 
     (void)unused;
-    forecast_line(&out, web.unit, &known);
+    forecast_print_summary(&out, web.unit, &known);
     assert_string_equal(buf_cstr(&out),
                         "            expected: 840/s in 15 min, p90 1000/s; "
                         "at most 1200/s in the next 2 days, 2027-01-15T09:00 UTC\n");
@@ -61,7 +61,7 @@ static void json_has_numbers_and_null(void **unused)
     struct buf out = {0};
 
     (void)unused;
-    forecast_json(&out, web.unit, &known);
+    forecast_write_json(&out, web.unit, &known);
     assert_string_equal(
         buf_cstr(&out),
         "{\"from_ms\": 1800000000000, \"minutes\": [{\"ahead_s\": 60, \"value\": 800, \"high\": 905}, "

@@ -7,7 +7,7 @@ static const char *figure(enum figure_unit unit, uint64_t value)
 {
     static struct buf out;
     buf_reset(&out);
-    view_metric(&out, unit, value);
+    view_print_metric(&out, unit, value);
     return buf_cstr(&out);
 }
 
@@ -31,11 +31,11 @@ static void gaps_are_null_or_nothing(void **unused)
 {
     (void)unused;
     struct buf out = {0};
-    view_history_json(&out, &values);
+    view_history_write_json(&out, &values);
     assert_non_null(
         strstr(buf_cstr(&out), "\"a,\\\"b\", \"unit\": \"count\", \"values\": [1, null]"));
     buf_reset(&out);
-    view_history_csv(&out, &values);
+    view_history_write_csv(&out, &values);
     assert_string_equal(buf_cstr(&out), "time,\"a,\"\"b\"\r\n2027-01-15T08:00:00Z,1\r\n"
                                         "2027-01-15T08:00:10Z,\r\n");
     buf_deinit(&out);

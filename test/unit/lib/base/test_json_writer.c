@@ -12,16 +12,16 @@ static void commas_are_inserted_automatically(void **state)
     const struct bytes texts[] = {bytes_str("x"), bytes_str("y")};
 
     json_open(&out, '{');
-    json_unsigned_of(&out, "big", UINT64_MAX);
+    json_put_unsigned(&out, "big", UINT64_MAX);
     json_name(&out, "less");
     json_number(&out, INT64_MIN);
-    json_bool_of(&out, "yes", true);
-    json_texts_of(&out, "none", NULL, 0);
-    json_texts_of(&out, "two", texts, 2);
+    json_put_bool(&out, "yes", true);
+    json_put_texts(&out, "none", NULL, 0);
+    json_put_texts(&out, "two", texts, 2);
     json_name(&out, "map");
     json_open(&out, '{');
-    json_string_of(&out, "k", "v");
-    json_string_of(&out, "l", "w");
+    json_put_string(&out, "k", "v");
+    json_put_string(&out, "l", "w");
     json_close(&out, '}');
     json_name(&out, "list");
     json_open(&out, '[');

@@ -12,13 +12,13 @@ static void test_path_stays_inside_its_directory(void **state)
     char long_name[300];
 
     for (size_t i = 0; i < sizeof(good) / sizeof(*good); i++)
-        assert_true(relpath_ok(bytes_str(good[i])));
+        assert_true(relpath_is_valid(bytes_str(good[i])));
     for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++)
-        assert_false(relpath_ok(bytes_str(bad[i])));
+        assert_false(relpath_is_valid(bytes_str(bad[i])));
     for (size_t i = 0; i < sizeof(long_name); i++)
         long_name[i] = 'x';
-    assert_true(relpath_ok(bytes_of((uint8_t *)long_name, 255)));
-    assert_false(relpath_ok(bytes_of((uint8_t *)long_name, 256)));
+    assert_true(relpath_is_valid(bytes_of((uint8_t *)long_name, 255)));
+    assert_false(relpath_is_valid(bytes_of((uint8_t *)long_name, 256)));
 }
 
 int main(void)

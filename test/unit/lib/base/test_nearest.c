@@ -6,7 +6,7 @@ static const char *const words[] = {"count", "run", "needs", "partition", "on_ch
 
 static const char *pick(const char *word)
 {
-    return nearest(bytes_str(word), words, sizeof(words) / sizeof(*words));
+    return nearest_word(bytes_str(word), words, sizeof(words) / sizeof(*words));
 }
 
 static void test_typing_mistakes(void **state)
@@ -27,7 +27,7 @@ static void test_other_words(void **state)
     assert_null(pick("replicas"));
     assert_null(pick(""));
     assert_null(pick("a word that is longer than any key could be"));
-    assert_null(nearest(bytes_str("run"), words, 0));
+    assert_null(nearest_word(bytes_str("run"), words, 0));
 }
 
 int main(void)

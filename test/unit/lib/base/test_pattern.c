@@ -120,9 +120,9 @@ static void pattern_can_name_a_remote_cluster(void **unused)
     assert_true(matches("*.in", "user@host.in"));
     assert_false(matches("*@eu", "new@eu"));
     assert_int_equal(topic_split_remote(&t, bytes_str("orders")), PATTERN_WILDCARD);
-    assert_true(pattern_of_cluster(bytes_str("a.*@eu"), bytes_str("eu"), &rest));
+    assert_true(pattern_strip_cluster(bytes_str("a.*@eu"), bytes_str("eu"), &rest));
     assert_true(bytes_equal_str(rest, "a.*"));
-    assert_false(pattern_of_cluster(bytes_str("a.*"), bytes_str("eu"), &rest));
+    assert_false(pattern_strip_cluster(bytes_str("a.*"), bytes_str("eu"), &rest));
 }
 
 /* The longest: 63 words, all bits in use. */

@@ -35,13 +35,13 @@ static struct sorted_list_ops rule; /* each test runs with both */
 
 static void put(struct sorted_list *s, uint64_t *item)
 {
-    sorted_list_insert(s, &rule, sorted_list_from(s, &rule, item), item);
+    sorted_list_insert(s, &rule, sorted_list_seek(s, &rule, item), item);
 }
 
 static uint64_t sum_of(const struct sorted_list *s, uint64_t from, uint64_t to, size_t *ret_count)
 {
-    return sorted_list_checksum(s, &rule, sorted_list_from(s, &rule, &from),
-                                sorted_list_from(s, &rule, &to), ret_count);
+    return sorted_list_checksum(s, &rule, sorted_list_seek(s, &rule, &from),
+                                sorted_list_seek(s, &rule, &to), ret_count);
 }
 
 /* A plain array that does the same, to compare with. */
@@ -87,7 +87,7 @@ static void list_matches_a_plain_array(void **unused)
         if (put_it && !p.in[i])
             put(&s, &items[i]);
         else if (!put_it && p.in[i])
-            sorted_list_remove(&s, &rule, sorted_list_from(&s, &rule, &items[i]));
+            sorted_list_remove(&s, &rule, sorted_list_seek(&s, &rule, &items[i]));
         else
             continue;
         p.in[i] = put_it;
@@ -150,7 +150,7 @@ static void removals_leave_few_chunks(void **unused)
     }
     for (uint32_t i = 0; i < COUNT; i++) {
         if (i % 50 != 0)
-            sorted_list_remove(&s, &rule, sorted_list_from(&s, &rule, &items[i]));
+            sorted_list_remove(&s, &rule, sorted_list_seek(&s, &rule, &items[i]));
     }
     assert_int_equal(s.count, COUNT / 50);
     assert_true(s.n <= 8); /* a hundred, of which sixteen or more are in each but the first */
@@ -168,8 +168,8 @@ static void item_is_replaced_in_place(void **unused)
         items[i] = i;
         put(&s, &items[i]);
     }
-    sorted_list_replace(&s, &rule, sorted_list_from(&s, &rule, &other), &other);
-    assert_ptr_equal(sorted_list_at(&s, sorted_list_from(&s, &rule, &other)), &other);
+    sorted_list_replace(&s, &rule, sorted_list_seek(&s, &rule, &other), &other);
+    assert_ptr_equal(sorted_list_at(&s, sorted_list_seek(&s, &rule, &other)), &other);
     (void)sum_of(&s, 0, 100, &count);
     assert_int_equal(count, 100);
     sorted_list_deinit(&s);
@@ -198,7 +198,7 @@ static void ties_are_ordered_by_the_comparator(void **unused)
     rng_seed(&rng, 3);
     for (uint32_t i = 0; i < COUNT; i++) {
         all[i] = (struct tied){.order = rng_below(&rng, 100), .value = i * UINT64_C(2654435761)};
-        sorted_list_insert(&s, &by_both, sorted_list_from(&s, &by_both, &all[i]), &all[i]);
+        sorted_list_insert(&s, &by_both, sorted_list_seek(&s, &by_both, &all[i]), &all[i]);
     }
     struct sorted_list_pos at = {0};
 
@@ -208,7 +208,7 @@ static void ties_are_ordered_by_the_comparator(void **unused)
         at = sorted_list_next(&s, at);
     }
     for (uint32_t i = 0; i < COUNT; i++) {
-        at = sorted_list_from(&s, &by_both, &all[i]);
+        at = sorted_list_seek(&s, &by_both, &all[i]);
         assert_ptr_equal(sorted_list_at(&s, at), &all[i]);
         sorted_list_remove(&s, &by_both, at);
     }

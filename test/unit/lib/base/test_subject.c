@@ -12,9 +12,9 @@ static void test_subject_syntax(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof(good) / sizeof(*good); i++)
-        assert_true(subject_ok(bytes_str(good[i])));
+        assert_true(subject_is_valid(bytes_str(good[i])));
     for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++)
-        assert_false(subject_ok(bytes_str(bad[i])));
+        assert_false(subject_is_valid(bytes_str(bad[i])));
     assert_true(subject_is_stream(bytes_str("ORDERS")));
     assert_false(subject_is_stream(bytes_str("orders.new")));
     assert_false(subject_is_stream(bytes_str("*")));
@@ -29,11 +29,11 @@ static void test_topics_have_subjects(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof(good) / sizeof(*good); i++) {
-        assert_true(subject_of_pattern(&out, bytes_str(good[i][0])));
+        assert_true(subject_from_pattern(&out, bytes_str(good[i][0])));
         assert_string_equal(buf_cstr(&out), good[i][1]);
     }
     for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++)
-        assert_false(subject_of_pattern(&out, bytes_str(bad[i])));
+        assert_false(subject_from_pattern(&out, bytes_str(bad[i])));
     buf_deinit(&out);
 }
 

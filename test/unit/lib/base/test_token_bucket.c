@@ -33,7 +33,7 @@ static void reserve_is_kept_for_privileged_callers(void **unused)
     assert_int_equal(take_all(&b, 0, 500), 100);
     assert_int_equal(take_all(&b, 0, 200), 60);
     assert_int_equal(take_all(&b, 0, 0), 40);
-    assert_false(token_bucket_has(&b, rate, 0, 1, 0));
+    assert_false(token_bucket_can_take(&b, rate, 0, 1, 0));
 }
 
 static void cost_above_the_capacity_is_never_granted(void **unused)

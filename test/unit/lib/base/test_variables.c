@@ -54,11 +54,11 @@ static void test_the_slot_of_a_group(void **state)
     struct bytes port;
     uint32_t slot;
 
-    assert_true(variable_slot(bytes_str("12.a.b"), &slot, &port));
+    assert_true(variable_parse_slot(bytes_str("12.a.b"), &slot, &port));
     assert_int_equal(slot, 12);
     assert_true(bytes_equal_str(port, "a.b"));
     for (size_t k = 0; k < sizeof(wrong) / sizeof(wrong[0]); k++)
-        assert_false(variable_slot(bytes_str(wrong[k]), &slot, &port));
+        assert_false(variable_parse_slot(bytes_str(wrong[k]), &slot, &port));
 }
 
 int main(void)

@@ -10,7 +10,7 @@
 
 static int64_t utc(int64_t year, uint32_t month, uint32_t day, int64_t hour, int64_t minute)
 {
-    return civil_days((struct civil){year, month, day}) * CIVIL_DAY + hour * 3600 + minute * 60;
+    return civil_to_days((struct civil){year, month, day}) * CIVIL_DAY + hour * 3600 + minute * 60;
 }
 
 static struct cron parse(const char *line)
@@ -125,11 +125,12 @@ static bool is_due(const struct cron *c, const struct tz *z, int64_t at_s)
     if (fixed && at_s == span.from_s && span.offset_s > before.offset_s)
         from_s = at_s + before.offset_s; /* with all that is left out */
     for (int64_t local_s = from_s; local_s <= to_s; local_s += 60) {
-        int64_t day = civil_floor(local_s, CIVIL_DAY), minute = (local_s - day * CIVIL_DAY) / 60;
-        struct civil date = civil_of(day);
+        int64_t day = civil_floor_div(local_s, CIVIL_DAY),
+                minute = (local_s - day * CIVIL_DAY) / 60;
+        struct civil date = civil_from_days(day);
         bool in_month = c->days >> date.day & 1, in_week = c->weekdays >> civil_weekday(day) & 1;
         bool today = c->any_day || c->any_weekday ? in_month && in_week : in_month || in_week;
-        bool again = fixed && tz_instant(z, local_s) != at_s;
+        bool again = fixed && tz_local_to_utc(z, local_s) != at_s;
 
         if (today && !again && (c->months >> date.month & 1) && (c->hours >> minute / 60 & 1) &&
             (c->minutes >> minute % 60 & 1))
@@ -160,7 +161,7 @@ static void test_each_time_comes_once(void **state)
         struct cron c = parse(line);
         int64_t some_s = 1300000000 + (int64_t)rng_below(&rng, 1u << 30);
         int64_t change_s = tz_span(z, some_s).until_s;
-        int64_t at_s = civil_floor(change_s == INT64_MAX ? some_s : change_s, 60) * 60 - 86400;
+        int64_t at_s = civil_floor_div(change_s == INT64_MAX ? some_s : change_s, 60) * 60 - 86400;
         int64_t next_s = cron_next(&c, z, at_s);
 
         for (int64_t end_s = at_s + 3 * 86400; (at_s += 60) < end_s;) {

@@ -57,15 +57,15 @@ static void test_skipped_and_ambiguous_local_times(void **state)
 {
     (void)state;
     struct tz *z = zones_load("Europe/Berlin");
-    int64_t spring = civil_days((struct civil){2027, 3, 28}) * CIVIL_DAY;
-    int64_t autumn = civil_days((struct civil){2027, 10, 31}) * CIVIL_DAY;
+    int64_t spring = civil_to_days((struct civil){2027, 3, 28}) * CIVIL_DAY;
+    int64_t autumn = civil_to_days((struct civil){2027, 10, 31}) * CIVIL_DAY;
 
-    assert_int_equal(tz_instant(z, spring + 2 * 3600 + 1800), spring + 3600);
-    assert_int_equal(tz_instant(z, spring + 3 * 3600), spring + 3600);
-    assert_int_equal(tz_instant(z, spring + 3600 + 3599), spring + 3599);
-    assert_int_equal(tz_instant(z, autumn + 2 * 3600 + 1800), autumn + 1800);
-    assert_int_equal(tz_instant(z, autumn + 3 * 3600), autumn + 2 * 3600);
-    assert_int_equal(tz_instant(NULL, 12345), 12345);
+    assert_int_equal(tz_local_to_utc(z, spring + 2 * 3600 + 1800), spring + 3600);
+    assert_int_equal(tz_local_to_utc(z, spring + 3 * 3600), spring + 3600);
+    assert_int_equal(tz_local_to_utc(z, spring + 3600 + 3599), spring + 3599);
+    assert_int_equal(tz_local_to_utc(z, autumn + 2 * 3600 + 1800), autumn + 1800);
+    assert_int_equal(tz_local_to_utc(z, autumn + 3 * 3600), autumn + 2 * 3600);
+    assert_int_equal(tz_local_to_utc(NULL, 12345), 12345);
     tz_free(z);
 }
 
@@ -95,12 +95,12 @@ static void test_dates(void **state)
     (void)state;
     struct civil last = {1599, 12, 31};
 
-    assert_int_equal(civil_days((struct civil){1970, 1, 1}), 0);
+    assert_int_equal(civil_to_days((struct civil){1970, 1, 1}), 0);
     assert_int_equal(civil_weekday(0), 4);
-    for (int64_t day = civil_days((struct civil){1600, 1, 1}); day < 300000; day++) {
-        struct civil date = civil_of(day);
+    for (int64_t day = civil_to_days((struct civil){1600, 1, 1}); day < 300000; day++) {
+        struct civil date = civil_from_days(day);
 
-        assert_int_equal(civil_days(date), day);
+        assert_int_equal(civil_to_days(date), day);
         assert_true(date.day == last.day + 1 || (date.day == 1 && last.day >= 28));
         last = date;
     }

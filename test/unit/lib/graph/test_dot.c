@@ -14,7 +14,7 @@ static void test_shows_labels_and_inactive_edges(void **state)
         {.id = node('a'), .text = bytes_str("the \"api\"\\\n")},
     };
 
-    graph_dot(g, labels, 2, &out);
+    graph_write_dot(g, labels, 2, &out);
     assert_string_equal(
         buf_cstr(&out),
         "digraph kith {\n"
@@ -39,7 +39,7 @@ static void test_empty(void **state)
     struct graph *g = graph_new();
     struct buf out = {0};
 
-    graph_dot(g, NULL, 0, &out);
+    graph_write_dot(g, NULL, 0, &out);
     assert_string_equal(buf_cstr(&out),
                         "digraph kith {\n    rankdir=LR;\n    node [shape=box];\n}\n");
     buf_deinit(&out);

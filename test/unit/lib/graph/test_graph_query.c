@@ -41,11 +41,11 @@ static void test_impact_and_requirements(void **state)
     struct arena mem = {0};
     struct ulid disk = node('k'), api = node('a'), nobody = node('x');
 
-    assert_ids(graph_impact(g, &disk, &mem), "daw");
-    assert_ids(graph_requirements(g, &api, &mem), "krd");
+    assert_ids(graph_all_dependants(g, &disk, &mem), "daw");
+    assert_ids(graph_all_dependencies(g, &api, &mem), "krd");
     assert_ids(graph_dependants(g, &disk, &mem), "d");
     assert_ids(graph_dependencies(g, &api, &mem), "dr");
-    assert_ids(graph_impact(g, &nobody, &mem), "");
+    assert_ids(graph_all_dependants(g, &nobody, &mem), "");
     assert_ids(graph_dependencies(g, &nobody, &mem), "");
     graph_free(g);
     arena_deinit(&mem);
@@ -72,7 +72,7 @@ static void test_inactive_edges_are_not_followed(void **state)
 
     assert_int_equal(edge_state(g, "kw"), GRAPH_HELD);
     assert_ids(graph_start_order(g, &mem), "krdaw");
-    assert_ids(graph_impact(g, &web, &mem), "");
+    assert_ids(graph_all_dependants(g, &web, &mem), "");
     assert_ids(graph_dependencies(g, &disk, &mem), "");
     assert_ids(graph_dependants(g, &web, &mem), "");
     assert_ids(graph_roots(g, &mem), "w");

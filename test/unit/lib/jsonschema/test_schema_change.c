@@ -128,7 +128,7 @@ static void compatibility_proofs_are_sound(void **state)
         if (schema_change(old, next, &why) == SCHEMA_COMPATIBLE) {
             proved++;
             for (int n = 0; n < 200; n++) {
-                json_t *value = schema_example(old, next, &rng);
+                json_t *value = schema_example_generate(old, next, &rng);
 
                 if (json_schema_accepts(old, value, NULL) &&
                     !json_schema_accepts(next, value, &why))

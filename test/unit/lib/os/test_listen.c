@@ -33,7 +33,7 @@ static void peer_with_a_local_address_is_local(void **state)
     assert_true(fd >= 0);
     assert_int_equal(inet_pton(AF_INET, "127.8.9.1", &other.sin_addr), 1);
     assert_true(listen_is_local_client((struct sockaddr *)&other, fd));
-    listen_address(text, sizeof(text), (struct sockaddr *)&other);
+    listen_format_address(text, sizeof(text), (struct sockaddr *)&other);
     assert_string_equal(text, "127.8.9.1");
     assert_int_equal(inet_pton(AF_INET, "10.1.2.3", &other.sin_addr), 1);
     assert_false(listen_is_local_client((struct sockaddr *)&other, fd));
@@ -43,7 +43,7 @@ static void peer_with_a_local_address_is_local(void **state)
     six.sin6_addr.s6_addr[0] = 0xfe;
     assert_false(listen_is_local_client((struct sockaddr *)&six, fd));
     assert_false(listen_is_local_client(NULL, fd));
-    listen_address(text, sizeof(text), NULL);
+    listen_format_address(text, sizeof(text), NULL);
     assert_string_equal(text, "-");
     close(fd);
     buf_deinit(&why);

@@ -58,7 +58,7 @@ static void signals_are_as_planned(void **state)
         assert_int_equal(status_field(status, "SigIgn:") & both, usr2);
         plan.sets_mask = true;
         plan.blocked = usr2;
-        plan.defaults = SPAWN_ALL_SIGNALS;
+        plan.reset_signals = SPAWN_ALL_SIGNALS;
         status = output_of(&out, plan, death_signals[i]);
         assert_int_equal(status_field(status, "SigBlk:"), usr2);
         assert_int_equal(status_field(status, "SigIgn:") & both, 0);
@@ -147,7 +147,7 @@ static void failures_are_reported(void **state)
     plan.no_search = true;
     assert_int_equal(spawn_run(&plan).error, ENOENT);
     plan.death_signal = SIGKILL;
-    assert_int_equal(spawn_run(&plan).status, W_EXITCODE(SPAWN_ABSENT, 0));
+    assert_int_equal(spawn_run(&plan).status, W_EXITCODE(SPAWN_EXEC_FAILED, 0));
     plan.exec_failed = exit_with_errno;
     assert_int_equal(spawn_run(&plan).status, W_EXITCODE(ENOENT, 0));
     assert_int_equal(

@@ -40,8 +40,9 @@ static void finds_what_libc_finds(void **state)
             text[i] = (char)('a' + rng_below(&rng, 3));
         assert_int_equal(regcomp(&reference, buf_cstr(&expression), REG_EXTENDED | REG_NOSUB), 0);
         struct regex *javascript = regex_javascript_new(buf_bytes(&expression), &why);
-        const struct regex *all[] = {javascript, regex_compile(buf_bytes(&expression), &mem),
-                                     regex_for_lines(buf_bytes(&expression), &mem, &problem)};
+        const struct regex *all[] = {
+            javascript, regex_compile(buf_bytes(&expression), &mem),
+            regex_compile_for_lines(buf_bytes(&expression), &mem, &problem)};
 
         for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
             assert_int_equal(regex_find(all[i], bytes_str(text), STEPS),
@@ -66,7 +67,7 @@ static void a_search_and_an_expression_are_bounded(void **state)
 
     assert_int_equal(regex_find(javascript, text, STEPS), -1);
     assert_int_equal(regex_find(regex_compile(costly, &mem), text, STEPS), -1);
-    assert_int_equal(regex_find(regex_for_lines(costly, &mem, &problem), text, STEPS), -1);
+    assert_int_equal(regex_find(regex_compile_for_lines(costly, &mem, &problem), text, STEPS), -1);
     memset(letters, 'a', sizeof(letters));
     assert_non_null(regex_compile(bytes_of(letters, REGEX_MAX), &mem));
     assert_null(regex_compile(bytes_of(letters, REGEX_MAX + 1), &mem));

@@ -42,8 +42,8 @@ static void scaling_follows_a_step_of_load_that_a_fixed_count_misses(void **stat
     assert_int_equal(result.fixed.overloaded_steps, STEPS / 2);
     assert_int_equal(result.fixed.instance_ms, 2 * STEPS * 60000);
     assert_in_range(result.scaled.overloaded_steps, 1, 5);
-    assert_int_equal(result.scaled.least, 1);
-    assert_true(result.scaled.most >= 4);
+    assert_int_equal(result.scaled.min_instances, 1);
+    assert_true(result.scaled.max_instances >= 4);
     arena_deinit(&mem);
 }
 

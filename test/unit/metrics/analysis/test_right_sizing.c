@@ -62,10 +62,10 @@ static void a_disk_that_fills_steadily_has_a_date(void **state)
 
     for (unsigned day = 0; day < 14; day++)
         values[day] = (43 - day) * 1024 * MIB + 1;
-    assert_true(right_sizing_disk(&full, &response, &mem));
+    assert_true(right_sizing_forecast_disk(&full, &response, &mem));
     assert_in_range(full.likely, 29, 31);
     series.values_n = 3;
-    assert_false(right_sizing_disk(&full, &response, &mem));
+    assert_false(right_sizing_forecast_disk(&full, &response, &mem));
     arena_deinit(&mem);
 }
 

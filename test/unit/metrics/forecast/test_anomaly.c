@@ -62,7 +62,7 @@ static void unprecedented_value_raises_an_alarm(void **unused)
     live(&l, 10 * DAY_S / ANOMALY_STEP_S, 1);
     live(&l, 1, 10);
     assert_int_equal(l.alarms, 1);
-    assert_true(l.o->near < 900 && !l.o->sustained);
+    assert_true(l.o->nearest_value < 900 && !l.o->sustained);
     mem_free(l.o);
 }
 

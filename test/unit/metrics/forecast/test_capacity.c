@@ -18,9 +18,10 @@ static void rare_peaks_count_for_memory_alone(void **unused)
     (void)unused;
     for (size_t i = 0; i < 2000; i++)
         used[i] = i % 3 == 0 ? METRIC_NONE : i % 50 == 1 ? 1000 : 100;
-    assert_int_equal(capacity_cpu(used, 2000), 115);
-    assert_int_equal(capacity_memory(used, 2000), 1150);
-    assert_true(capacity_cpu(used, 300) == METRIC_NONE); /* 200 samples are less than a day */
+    assert_int_equal(capacity_estimate_cpu(used, 2000), 115);
+    assert_int_equal(capacity_estimate_memory(used, 2000), 1150);
+    assert_true(capacity_estimate_cpu(used, 300) ==
+                METRIC_NONE); /* 200 samples are less than a day */
 }
 
 static void days_until_a_disk_is_full_are_estimated(void **unused)
@@ -33,13 +34,13 @@ static void days_until_a_disk_is_full_are_estimated(void **unused)
     rng_seed(&rng, 1);
     for (unsigned i = 0; i < 28; i++)
         is_free[i] = (100 - 2 * i) * GIB;
-    assert_true(capacity_full_in(is_free, 28, &full));
+    assert_true(capacity_forecast_full(is_free, 28, &full));
     assert_true(full.soonest == 23 && full.likely == 23 && full.latest == 23); /* 46 GiB are left */
     for (unsigned i = 0; i < 28; i++)
         is_free[i] -= rng_below(&rng, 4) * GIB;
-    assert_true(capacity_full_in(is_free, 28, &full));
+    assert_true(capacity_forecast_full(is_free, 28, &full));
     assert_true(full.soonest < full.likely && full.likely < full.latest && full.latest < 60);
-    assert_false(capacity_full_in(is_free, CAPACITY_DAYS_MIN, &full));
+    assert_false(capacity_forecast_full(is_free, CAPACITY_DAYS_MIN, &full));
 }
 
 static void disk_with_falling_usage_never_fills(void **unused)
@@ -50,7 +51,7 @@ static void disk_with_falling_usage_never_fills(void **unused)
     (void)unused;
     for (unsigned i = 0; i < 10; i++)
         is_free[i] = (10 + i) * GIB;
-    assert_true(capacity_full_in(is_free, 10, &full));
+    assert_true(capacity_forecast_full(is_free, 10, &full));
     assert_int_equal(full.soonest, CAPACITY_DAYS_MAX);
 }
 

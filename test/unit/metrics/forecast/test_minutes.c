@@ -31,10 +31,10 @@ static struct seen live(struct minutes *m, uint64_t from_s, uint32_t days, struc
     for (uint64_t s = from_s; s < from_s + days * DAY_S; s += m->step_s) {
         double value = course(s, random);
 
-        if (m->values > 100) {
-            seen.off += fabs(value - m->next);
+        if (m->values_n > 100) {
+            seen.off += fabs(value - m->predicted);
             seen.naive += fabs(value - before);
-            seen.covered += value <= m->high;
+            seen.covered += value <= m->p90;
             seen.n++;
         }
         minutes_add(m, s, value);
@@ -65,8 +65,8 @@ static void first_value_is_the_initial_forecast(void **unused)
     (void)unused;
     minutes_init(&m, 60, 5);
     minutes_add(&m, START_S, 400);
-    assert_true(fabs(m.next - 400) < .01);
-    assert_true(m.high >= m.next);
+    assert_true(fabs(m.predicted - 400) < .01);
+    assert_true(m.p90 >= m.predicted);
 }
 
 /* A forecast is compared with nothing but the value of its own time. */
@@ -82,7 +82,7 @@ static void gap_does_not_train_the_model(void **unused)
 
     minutes_add(&m, START_S + DAY_S, 10000);
     assert_true(m.residual == 0 && m.error == (float)reach);
-    assert_true(fabs(m.next - 10000) < 500);
+    assert_true(fabs(m.predicted - 10000) < 500);
 }
 
 static void a_clock_that_is_set_back_is_followed(void **unused)
@@ -113,7 +113,8 @@ static void forecast_stays_finite(void **unused)
     minutes_init(&m, 60, 15);
     for (unsigned i = 0; i < samples; i++) {
         minutes_add(&m, START_S + i * UINT64_C(60), i < samples / 2 ? 0 : values[i * 7919 % 8]);
-        assert_true(isfinite(m.next) && isfinite(m.high) && m.next >= 0 && m.high >= m.next);
+        assert_true(isfinite(m.predicted) && isfinite(m.p90) && m.predicted >= 0 &&
+                    m.p90 >= m.predicted);
     }
 }
 

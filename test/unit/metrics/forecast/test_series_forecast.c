@@ -17,7 +17,7 @@ struct kept {
 static void begin(struct kept *k)
 {
     k->memory = mem_alloc(layout_bytes(&history_shape));
-    layout_make(k->memory, &history_shape);
+    layout_format(k->memory, &history_shape);
     assert_int_equal(history_open(&k->history, k->memory, layout_bytes(&history_shape)), 0);
     rng_seed(&k->rng, 1);
 }

@@ -18,7 +18,7 @@ void rings_new(struct rings *r, const struct layout_shape *shape)
 {
     r->bytes = layout_bytes(shape);
     r->memory = mem_alloc(r->bytes);
-    layout_make(r->memory, shape);
+    layout_format(r->memory, shape);
     open_it(r);
 }
 

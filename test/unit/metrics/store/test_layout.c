@@ -35,7 +35,7 @@ static int with_byte(size_t at, uint8_t flip, size_t cut)
     struct layout l;
     size_t bytes = layout_bytes(&rings_shape);
     uint8_t *memory = mem_alloc(bytes);
-    layout_make(memory, &rings_shape);
+    layout_format(memory, &rings_shape);
     memory[at] ^= flip;
     int problem = layout_read(&l, memory, bytes - cut);
     mem_free(memory);

@@ -34,7 +34,7 @@ static void lone_free(struct lone *l)
 static void hear(struct lone *l, uint32_t kind, uint32_t from, uint32_t number,
                  const struct swim_update *news)
 {
-    struct swim_frame f = {.kind = kind, .from = from, .number = number, .updates_n = news != NULL};
+    struct swim_frame f = {.kind = kind, .from = from, .seq = number, .updates_n = news != NULL};
     if (news)
         f.updates[0] = *news;
     swim_receive(l->swim, &f, l->now_us, &l->out);
@@ -47,12 +47,12 @@ static size_t run(struct lone *l, kith_time for_us, uint32_t silent, uint32_t ki
     size_t n = 0;
     while (swim_deadline(l->swim) <= end_us) {
         l->now_us = swim_deadline(l->swim);
-        swim_time(l->swim, l->now_us, &l->out);
+        swim_on_timer(l->swim, l->now_us, &l->out);
         for (size_t i = 0; i < l->out.messages_n; i++) {
             struct swim_message letter = l->out.messages[i];
             n += letter.frame.kind == kind;
             if (letter.frame.kind == SWIM_PING && letter.to != silent)
-                hear(l, SWIM_ACK, letter.to, letter.frame.number, NULL);
+                hear(l, SWIM_ACK, letter.to, letter.frame.seq, NULL);
         }
         l->out.messages_n = 0;
     }

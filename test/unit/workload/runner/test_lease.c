@@ -14,7 +14,7 @@
 static char dir[] = "/tmp/kith-lease-XXXXXX";
 
 /* As if the timer had fired. `until_us` 0: kithd has written nothing. */
-static enum run_lease_due look(struct run_lease_watch *l, kith_time until_us, kith_time grace_us)
+static enum run_lease_action look(struct run_lease_watch *l, kith_time until_us, kith_time grace_us)
 {
     struct buf out = {0};
 

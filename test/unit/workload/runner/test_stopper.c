@@ -36,7 +36,7 @@ static void signal_that_systemd_sent_to_all_is_not_repeated(void **state)
     stopper_signal(&e, SIGUSR1, SIGNAL_BY_SYSTEMD);
     kill(e.first, SIGPROF); /* of several the lowest number ends a process: neither of those came */
     assert_int_equal(end_of(&e), SIGPROF);
-    stopper_first_exited(&e);
+    stopper_on_first_exit(&e);
     assert_true(e.kill_us > clock_now_us() + 30 * KITH_SEC); /* what is left keeps its grace */
 }
 
@@ -47,7 +47,7 @@ static void manual_signal_is_always_forwarded(void **state)
     stopper_signal(&e, SIGTERM, SIGNAL_BY_USER);
     assert_int_equal(end_of(&e), SIGTERM);
     e = begin(60000);
-    e.until_us = clock_now_us() + KITH_HOUR; /* it was asked before */
+    e.grace_end_us = clock_now_us() + KITH_HOUR; /* it was asked before */
     stopper_signal(&e, SIGTERM, SIGNAL_BY_USER);
     assert_int_equal(end_of(&e), SIGTERM);
 }
@@ -58,7 +58,7 @@ static void kill_is_retried_with_exponential_backoff(void **state)
     struct stopper e = begin(60000);
     stopper_signal(&e, SIGKILL, SIGNAL_BY_KITHD);
     assert_int_equal(end_of(&e), SIGKILL);
-    stopper_first_exited(&e);
+    stopper_on_first_exit(&e);
     kith_time former_us = e.retry_us;
     for (int i = 0; i < 20; i++) {
         e.kill_us = 1; /* long over */

@@ -91,7 +91,7 @@ static void a_view_follows_no_link(void **state)
 {
     const struct tree *t = *state;
     char target[8];
-    int view = beneath_view(t->dir);
+    int view = beneath_open_view(t->dir);
 
     assert_int_equal(error_of(openat(view, "sub/file", O_RDONLY)), 0);
     assert_int_equal(readlinkat(view, "out", target, sizeof(target)), 2);

@@ -65,7 +65,7 @@ static void service_variables_override_image_variables(void **state)
                                   .grantable = CAPABILITIES_ALL,
                                   .seccomp = bytes_str("{}")};
     struct buf text = {0};
-    container_config(&text, &plan);
+    container_write_config(&text, &plan);
     expect_in(&text, "\"A=1\"", true);
     expect_in(&text, "\"B=2\"", false);
     expect_in(&text, "\"B=say \\\"x\\\"\\u000a\\\\\"", true);
@@ -75,13 +75,13 @@ static void service_variables_override_image_variables(void **state)
     expect_in(&text, "\"effective\":[\"CAP_NET_BIND_SERVICE\"]", true);
     buf_reset(&text);
     plan.user = &root;
-    container_config(&text, &plan);
+    container_write_config(&text, &plan);
     expect_in(&text, "\"effective\":[\"CAP_CHOWN\"", true);
     expect_in(&text, "ambient", false);
     expect_in(&text, "{\"type\":\"cgroup\"}", false);
     buf_reset(&text);
     plan.cgroup = "/v2";
-    container_config(&text, &plan);
+    container_write_config(&text, &plan);
     expect_in(&text, "{\"type\":\"cgroup\"}", true);
     buf_deinit(&text);
 }

@@ -52,7 +52,7 @@ static void assert_records(const char *dir, int64_t hold_ms, const char *expecte
     struct buf found = {0};
 
     assert_true(outlog_reader_open(&r, dir));
-    r.hold_ms = hold_ms;
+    r.now_ms = hold_ms;
     while (outlog_reader_next(&r, &record) > 0) {
         if (record.gap)
             buf_printf(&found, "[%s %d]|", log_gap_name(record.gap), (int)record.gap_bytes);
@@ -180,7 +180,7 @@ static void a_line_of_ten_megabytes_comes_in_bounded_parts(void **state)
     }
     assert_true(bytes_equal(buf_bytes(&found), buf_bytes(&line)));
     buf_reset(&found);
-    assert_int_equal(outlog_reader_bytes(&r, 1, &found), 1);
+    assert_int_equal(outlog_reader_read(&r, 1, &found), 1);
     assert_int_equal(found.len, OUTLOG_READ_MAX);
     assert_int_equal(outlog_reader_tail(&r, 3), line.len - 3);
     outlog_reader_close(&r);

@@ -15,14 +15,14 @@ static void files_are_replaced_as_a_whole_and_cleaned(void **state)
     struct run_exit e = {.status = -9, .ended_ms = 5}, got;
     struct buf out = {0};
     run_exit_encode(&out, &e);
-    assert_false(rundir_exit(dir, &got));
+    assert_false(rundir_read_exit(dir, &got));
     assert_int_equal(rundir_write(dir, "exit", bytes_str("cut of"), true), 0);
-    assert_false(rundir_exit(dir, &got));
+    assert_false(rundir_read_exit(dir, &got));
     assert_int_equal(rundir_write(dir, "exit", buf_bytes(&out), true), 0);
-    assert_true(rundir_exit(dir, &got));
+    assert_true(rundir_read_exit(dir, &got));
     assert_int_equal(got.status, -9);
     rundir_clean(dir);
-    assert_false(rundir_exit(dir, &got));
+    assert_false(rundir_read_exit(dir, &got));
     assert_int_equal(rundir_read(dir, "exit", &mem).len, 0);
     rundir_remove(dir);
     assert_int_equal(access(dir, F_OK), -1);

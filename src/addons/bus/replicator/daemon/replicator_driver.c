@@ -5,20 +5,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REQUEST_US   (2 * KITH_SEC)
-#define BATCH_US     (5 * KITH_SEC)
-#define RECONNECT_US (2 * KITH_SEC)
-#define QUIET_US     (30 * KITH_SEC) /* between two log lines about timeouts */
-#define ID_TEXT_MAX  128
-#define NOT_FOUND    404
+#define REQUEST_US      (2 * KITH_SEC)
+#define BATCH_US        (5 * KITH_SEC)
+#define RECONNECT_US    (2 * KITH_SEC)
+#define LOG_INTERVAL_US (30 * KITH_SEC) /* between two log lines about timeouts */
+#define ID_TEXT_MAX     128
+#define NOT_FOUND       404
 
 /* ---- requests ---- */
 
-static bool is_connected(struct replicator_driver *d)
+static bool ensure_connected(struct replicator_driver *d)
 {
-    if (!d->link.nats && clock_now_us() >= d->open_us &&
+    if (!d->link.nats && clock_now_us() >= d->next_connect_us &&
         bus_open_roaming(&d->link, d->conn, d->attempt))
-        d->open_us = clock_now_us() + RECONNECT_US;
+        d->next_connect_us = clock_now_us() + RECONNECT_US;
     bus_reset_deadline(&d->link);
     return d->link.nats != NULL;
 }
@@ -27,10 +27,10 @@ static bool is_connected(struct replicator_driver *d)
 static void try_next_server(struct replicator_driver *d, struct bytes subject, int r)
 {
     d->timeouts++;
-    if (r == NATS_TIMEOUT && clock_now_us() >= d->quiet_us) {
+    if (r == NATS_TIMEOUT && clock_now_us() >= d->next_log_us) {
         kith_progress("the message bus does not answer " BYTES_FMT ": retrying",
                       BYTES_ARG(subject));
-        d->quiet_us = clock_now_us() + QUIET_US;
+        d->next_log_us = clock_now_us() + LOG_INTERVAL_US;
     }
     d->attempt++;
     bus_close(&d->link);
@@ -38,7 +38,7 @@ static void try_next_server(struct replicator_driver *d, struct bytes subject, i
 
 static bool request_one(struct replicator_driver *d, struct nats_message m, struct nats_frame *ret)
 {
-    if (!is_connected(d))
+    if (!ensure_connected(d))
         return false;
     int r = nats_request(d->link.nats, m, ret, clock_now_us() + REQUEST_US);
 
@@ -52,7 +52,7 @@ static bool request_all(struct replicator_driver *d, const struct nats_message *
                         void (*on_reply)(void *arg, size_t i, const struct nats_frame *f),
                         void *arg)
 {
-    if (!is_connected(d))
+    if (!ensure_connected(d))
         return false;
     int r = nats_request_all(d->link.nats, m, n, on_reply, arg, clock_now_us() + BATCH_US);
 
@@ -105,7 +105,8 @@ static json_int_t integer_at(const json_t *object, const char *name)
 
 static struct bytes text_of(const json_t *text, size_t max, struct arena *mem)
 {
-    return wire_text_make(mem, bytes_of(json_string_value(text), json_string_length(text)), max);
+    return wire_text_sanitize(mem, bytes_of(json_string_value(text), json_string_length(text)),
+                              max);
 }
 
 static struct bytes text_at(const json_t *object, const char *name, size_t max, struct arena *mem)
@@ -230,7 +231,7 @@ static size_t list_deleted(void *context, const char *stream, const uint64_t **r
     return n;
 }
 
-static struct parcel_workers workers_of(const json_t *config, struct arena *mem)
+static struct parcel_workers parse_consumer(const json_t *config, struct arena *mem)
 {
     uint64_t *delays = arena_array(mem, PARCEL_WORKERS_BACKOFF_NS_MAX_ITEMS, sizeof(*delays));
     const json_t *backoff = json_object_get(config, "backoff");
@@ -261,7 +262,7 @@ static bool list_workers(void *context, const char *queue, struct parcel_shape *
     shape->workers_n = 0;
     json_array_foreach(json_object_get(all, "consumers"), i, consumer)
     {
-        struct parcel_workers workers = workers_of(json_object_get(consumer, "config"), mem);
+        struct parcel_workers workers = parse_consumer(json_object_get(consumer, "config"), mem);
 
         if (workers.name.len && shape->workers_n < PARCEL_SHAPE_WORKERS_MAX_ITEMS)
             list[shape->workers_n++] = workers;
@@ -272,7 +273,7 @@ static bool list_workers(void *context, const char *queue, struct parcel_shape *
 
 /* ---- changing streams ---- */
 
-static json_int_t limit_of(int64_t value)
+static json_int_t normalize_limit(int64_t value)
 {
     return value > 0 ? value : -1;
 }
@@ -300,34 +301,36 @@ static void write_owner(json_t *config, const struct stream_owner *owner)
     json_decref(object);
 }
 
-static json_t *stream_config(const struct replicator_driver *d, const struct stream_change *c)
+static json_t *build_stream_config(const struct replicator_driver *d, const struct stream_change *c)
 {
     const struct parcel_shape *shape = c->shape;
     json_t *subjects = json_array();
 
     for (uint32_t i = 0; i < shape->subjects_n; i++)
         json_array_append_new(subjects, string_of(shape->subjects[i]));
-    json_t *config = json_pack(
-        "{s:s, s:o, s:s, s:s, s:s, s:i, s:b, s:I, s:I, s:I, s:I, s:I}", "name", c->stream,
-        "subjects", subjects, "retention", c->queue ? "workqueue" : "limits", "discard",
-        c->queue ? "new" : "old", "storage", "file", "num_replicas", replicas_of(d), "allow_direct",
-        1, "max_msgs", limit_of(shape->messages_max), "max_bytes", limit_of(shape->bytes_max),
-        "max_age", (json_int_t)(shape->age_ns > 0 ? shape->age_ns : 0), "max_msgs_per_subject",
-        limit_of(shape->per_subject_max), "max_msg_size", limit_of(shape->message_bytes_max));
+    json_t *config =
+        json_pack("{s:s, s:o, s:s, s:s, s:s, s:i, s:b, s:I, s:I, s:I, s:I, s:I}", "name", c->stream,
+                  "subjects", subjects, "retention", c->queue ? "workqueue" : "limits", "discard",
+                  c->queue ? "new" : "old", "storage", "file", "num_replicas", replicas_of(d),
+                  "allow_direct", 1, "max_msgs", normalize_limit(shape->messages_max), "max_bytes",
+                  normalize_limit(shape->bytes_max), "max_age",
+                  (json_int_t)(shape->age_ns > 0 ? shape->age_ns : 0), "max_msgs_per_subject",
+                  normalize_limit(shape->per_subject_max), "max_msg_size",
+                  normalize_limit(shape->message_bytes_max));
 
     if (c->owner)
         write_owner(config, c->owner);
     return config;
 }
 
-static json_t *notes_config(const struct replicator_driver *d, const struct stream_change *c)
+static json_t *build_notes_config(const struct replicator_driver *d, const struct stream_change *c)
 {
     return json_pack("{s:s, s:[o], s:s, s:i, s:i}", "name", c->stream, "subjects",
                      string_of(c->shape->subjects[0]), "storage", "file", "max_msgs_per_subject", 1,
                      "num_replicas", replicas_of(d));
 }
 
-static json_t *workers_config(const char *queue, const struct parcel_workers *w)
+static json_t *build_consumer_config(const char *queue, const struct parcel_workers *w)
 {
     json_t *delays = json_array();
 
@@ -343,7 +346,7 @@ static json_t *workers_config(const char *queue, const struct parcel_workers *w)
 }
 
 /* The stream's current configuration, with or without BUS_CLOSED before each subject. NULL: it is unknown. */
-static json_t *closed_config(struct replicator_driver *d, const char *stream, bool closed)
+static json_t *build_closed_config(struct replicator_driver *d, const char *stream, bool closed)
 {
     struct bus_refusal refusal;
     json_t *info = call_api(d, "STREAM.INFO", stream, NULL, &refusal);
@@ -373,23 +376,23 @@ static bool change_stream(void *context, const struct stream_change *c, const ch
     switch (c->kind) {
     case STREAM_CREATE:
         what = "STREAM.CREATE";
-        body = stream_config(d, c);
+        body = build_stream_config(d, c);
         break;
     case STREAM_UPDATE:
-        body = stream_config(d, c);
+        body = build_stream_config(d, c);
         break;
     case STREAM_CREATE_NOTES:
         what = "STREAM.CREATE";
-        body = notes_config(d, c);
+        body = build_notes_config(d, c);
         break;
     case STREAM_ADD_WORKERS:
         what = "CONSUMER.DURABLE.CREATE";
         name = arena_printf(mem, "%s." BYTES_FMT, c->stream, BYTES_ARG(c->workers->name));
-        body = workers_config(c->stream, c->workers);
+        body = build_consumer_config(c->stream, c->workers);
         break;
     case STREAM_CLOSE:
     case STREAM_OPEN:
-        body = closed_config(d, c->stream, c->kind == STREAM_CLOSE);
+        body = build_closed_config(d, c->stream, c->kind == STREAM_CLOSE);
         if (!body)
             return false;
         break;
@@ -410,8 +413,8 @@ static bool prepare_dead_letters(void *context, bool with_service)
 {
     struct replicator_driver *d = context;
 
-    return d->link.nats &&
-           (with_service ? bus_dead_prepare(&d->link) : bus_dead_stream(&d->link)) == KITH_DONE;
+    return d->link.nats && (with_service ? bus_dead_prepare(&d->link)
+                                         : bus_dead_create_stream(&d->link)) == KITH_DONE;
 }
 
 /* ---- messages ---- */
@@ -435,7 +438,7 @@ static void on_get_reply(void *arg, size_t i, const struct nats_frame *f)
     const struct reading *reading = arg;
     struct bus_stored m;
 
-    if (bus_stored_read(&m, f, reading->mem) == 0)
+    if (bus_stored_parse(&m, f, reading->mem) == 0)
         reading->messages[i] = (struct parcel_letter){.seq = m.seq,
                                                       .subject = m.subject,
                                                       .headers = m.headers,
@@ -464,7 +467,7 @@ static int get_last(void *context, const char *stream, const char *subject, stru
         .payload = bytes_str(arena_printf(mem, "{\"last_by_subj\":\"%s\"}", subject))};
     struct bus_stored m;
     struct nats_frame f;
-    int r = request_one(context, request, &f) ? bus_stored_read(&m, &f, mem) : BUS_READ_ERROR;
+    int r = request_one(context, request, &f) ? bus_stored_parse(&m, &f, mem) : BUS_READ_ERROR;
 
     if (r)
         return r == BUS_NONE ? LOOKUP_ABSENT : LOOKUP_UNKNOWN;
@@ -500,7 +503,7 @@ static bool delete_messages(void *context, const char *stream, const uint64_t *s
 
 struct publishing {
     enum publish_outcome *outcomes;
-    size_t first; /* Index of the first refused message. */
+    size_t first_refused; /* Index of the first refused message. */
     struct bus_refusal refusal;
 };
 
@@ -514,8 +517,8 @@ static void on_publish_reply(void *arg, size_t i, const struct nats_frame *f)
         p->outcomes[i] = PUBLISH_STORED;
     } else if (refusal.code != BUS_UNAVAILABLE) {
         p->outcomes[i] = PUBLISH_REFUSED;
-        if (i < p->first) {
-            p->first = i;
+        if (i < p->first_refused) {
+            p->first_refused = i;
             p->refusal = refusal;
         }
     }
@@ -525,10 +528,10 @@ static void on_publish_reply(void *arg, size_t i, const struct nats_frame *f)
 static const char *publish_messages(void *context, const struct nats_message *messages, size_t n,
                                     enum publish_outcome *ret, struct arena *mem)
 {
-    struct publishing p = {.outcomes = ret, .first = n};
+    struct publishing p = {.outcomes = ret, .first_refused = n};
 
     (void)request_all(context, messages, n, on_publish_reply, &p);
-    return p.first < n ? arena_str(mem, bytes_str(p.refusal.text)) : NULL;
+    return p.first_refused < n ? arena_str(mem, bytes_str(p.refusal.text)) : NULL;
 }
 
 void replicator_driver_attach(struct replicator_driver *d, struct replicator_io *io)

@@ -10,9 +10,9 @@
 struct replicator_driver { /* Zero all fields except `conn`. */
     struct connection *conn;
     struct bus_link link;
-    kith_time open_us;  /* Earliest time of the next connection attempt. */
-    kith_time quiet_us; /* Timeouts are not logged before this time. */
-    unsigned attempt;   /* Selects the server that is tried first. */
+    kith_time next_connect_us; /* Earliest time of the next connection attempt. */
+    kith_time next_log_us;     /* Timeouts are not logged before this time. */
+    unsigned attempt;          /* Selects the server that is tried first. */
     uint64_t timeouts;
 };
 

@@ -47,19 +47,19 @@ static void send_batch(void *context, const struct carry_parcel *batch)
 static int receive_messages(struct connection *conn, struct replicator *r, kith_time until_us)
 {
     for (int i = 0; i < RECEIVE_MAX; i++) {
-        struct conn_result a = connection_receive(conn, i ? 0 : until_us);
+        struct conn_result res = connection_receive(conn, i ? 0 : until_us);
 
-        if (a.result == KITH_CLIENT_TIMEOUT)
+        if (res.result == KITH_CLIENT_TIMEOUT)
             break;
-        if (a.result != KITH_CLIENT_OK)
+        if (res.result != KITH_CLIENT_OK)
             return kith_failed("%s", kith_client_why(conn->client));
-        if (a.kind == WIRE_FAILED)
+        if (res.kind == WIRE_FAILED)
             return kith_failed("the daemon of this host reports: " BYTES_FMT,
-                               BYTES_ARG(((const struct failed *)a.response)->text));
-        if (a.kind == WIRE_PARCEL_PLAN)
-            replicator_on_plan(r, a.response);
-        else if (a.kind == WIRE_CARRY_PARCEL)
-            replicator_on_batch(r, a.response);
+                               BYTES_ARG(((const struct failed *)res.response)->text));
+        if (res.kind == WIRE_PARCEL_PLAN)
+            replicator_on_plan(r, res.response);
+        else if (res.kind == WIRE_CARRY_PARCEL)
+            replicator_on_batch(r, res.response);
         arena_reset(conn->mem);
     }
     return KITH_DONE;

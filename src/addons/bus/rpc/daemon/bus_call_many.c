@@ -11,162 +11,165 @@
 #define CACHE_BYTES (16u << 20) /* Cache for repeated calls of pure functions. */
 
 struct graph_run {
-    struct caller *c;
+    struct caller *caller;
     struct call_graph *graph;
     struct call_step steps[CALL_GRAPH_MAX]; /* Calls in flight, by number. */
     struct call_watch watches[CALL_GRAPH_MAX];
     kith_time checked_us;
-    size_t waiting;
+    size_t inflight_n;
 };
 
-static void post_step(struct graph_run *m, const struct call_step *s)
+static void post_step(struct graph_run *run, const struct call_step *s)
 {
     struct buf text = {0};
 
     json_exact_write(&text, s->arguments, JSON_COMPACT);
-    call_watch_sent(&m->watches[s->number], caller_may_repeat(m->c, s->function), clock_now_us());
-    caller_post(m->c, s->function, buf_cstr(&text), m->c->tokens + s->number + 1);
+    call_watch_on_sent(&run->watches[s->index], caller_may_repeat(run->caller, s->function),
+                       clock_now_us());
+    caller_post(run->caller, s->function, buf_cstr(&text), run->caller->last_token + s->index + 1);
     buf_deinit(&text);
 }
 
-static void complete_call(struct graph_run *m, const struct call_step *s, struct bytes text)
+static void complete_call(struct graph_run *run, const struct call_step *s, struct bytes text)
 {
     json_t *result = json_exact_read(text, 0, /* error= */ NULL);
 
     if (result)
-        call_graph_done(m->graph, s->number, result);
+        call_graph_on_result(run->graph, s->index, result);
     else
-        call_graph_failed(m->graph, s->number, "its result is not JSON");
+        call_graph_on_failure(run->graph, s->index, "its result is not JSON");
 }
 
 /* Sends a call, unless its arguments are invalid or its result is cached. */
-static void start_call(struct graph_run *m, const struct call_step *s)
+static void start_call(struct graph_run *run, const struct call_step *s)
 {
-    struct known_function *known = function_book_find(&m->c->book, bytes_str(s->function));
+    struct known_function *known = function_book_find(&run->caller->book, bytes_str(s->function));
     struct bytes result = {0};
     struct buf why = {0};
 
-    if (!m->c->bus.nats) {
-        call_graph_failed(m->graph, s->number, "no server of the message bus can be reached");
+    if (!run->caller->bus.nats) {
+        call_graph_on_failure(run->graph, s->index, "no server of the message bus can be reached");
     } else if (known && !function_check_input(known, s->arguments, &why)) {
-        call_graph_failed(m->graph, s->number, buf_cstr(&why));
+        call_graph_on_failure(run->graph, s->index, buf_cstr(&why));
     } else if (known && known->spec.pure &&
-               (result = call_cache_get(m->c->cache, s->function,
+               (result = call_cache_get(run->caller->cache, s->function,
                                         (const char *)known->spec.version.data, s->arguments))
                    .len) {
-        complete_call(m, s, result);
+        complete_call(run, s, result);
     } else {
-        m->steps[s->number] = *s;
-        m->watches[s->number] = (struct call_watch){0};
-        m->waiting++;
-        post_step(m, s);
+        run->steps[s->index] = *s;
+        run->watches[s->index] = (struct call_watch){0};
+        run->inflight_n++;
+        post_step(run, s);
     }
     buf_deinit(&why);
 }
 
-static void on_response(struct graph_run *m, const struct call_step *s, const struct nats_frame *f)
+static void on_response(struct graph_run *run, const struct call_step *s,
+                        const struct nats_frame *f)
 {
-    const struct known_function *known = function_book_find(&m->c->book, bytes_str(s->function));
+    const struct known_function *known =
+        function_book_find(&run->caller->book, bytes_str(s->function));
     struct buf why = {0};
 
-    m->waiting--;
-    if (caller_is_refused(m->c, s->function, f, &why)) {
-        call_graph_failed(m->graph, s->number, buf_cstr(&why));
+    run->inflight_n--;
+    if (caller_is_refused(run->caller, s->function, f, &why)) {
+        call_graph_on_failure(run->graph, s->index, buf_cstr(&why));
     } else {
         if (known && known->spec.pure)
-            call_cache_put(m->c->cache, s->function, (const char *)known->spec.version.data,
+            call_cache_put(run->caller->cache, s->function, (const char *)known->spec.version.data,
                            s->arguments, f->payload);
-        complete_call(m, s, f->payload);
+        complete_call(run, s, f->payload);
     }
-    m->steps[s->number].function = NULL;
+    run->steps[s->index].function = NULL;
     buf_deinit(&why);
 }
 
 /* Fails all calls in flight. */
-static void fail_all(struct graph_run *m, const char *why)
+static void fail_all(struct graph_run *run, const char *why)
 {
     for (size_t i = 0; i < CALL_GRAPH_MAX; i++) {
-        if (m->steps[i].function)
-            call_graph_failed(m->graph, i, why);
-        m->steps[i].function = NULL;
+        if (run->steps[i].function)
+            call_graph_on_failure(run->graph, i, why);
+        run->steps[i].function = NULL;
     }
-    m->waiting = 0;
+    run->inflight_n = 0;
 }
 
 /* Retries lost calls that are repeatable, and fails the others. */
-static void repeat_lost(struct graph_run *m, kith_time now_us, const char *why)
+static void retry_lost_calls(struct graph_run *run, kith_time now_us, const char *why)
 {
-    m->checked_us = now_us;
+    run->checked_us = now_us;
     for (size_t i = 0; i < CALL_GRAPH_MAX; i++) {
-        struct call_step *s = &m->steps[i];
+        struct call_step *s = &run->steps[i];
 
-        if (!s->function || now_us < m->watches[i].lost_us)
+        if (!s->function || now_us < run->watches[i].lost_us)
             continue;
-        if (caller_may_repeat(m->c, s->function)) {
-            post_step(m, s);
+        if (caller_may_repeat(run->caller, s->function)) {
+            post_step(run, s);
             continue;
         }
-        call_graph_failed(m->graph, i, why);
+        call_graph_on_failure(run->graph, i, why);
         s->function = NULL;
-        m->waiting--;
+        run->inflight_n--;
     }
 }
 
-static void on_frame(struct graph_run *m, const struct nats_frame *f, kith_time now_us)
+static void on_frame(struct graph_run *run, const struct nats_frame *f, kith_time now_us)
 {
     uint64_t token;
-    bool is_response = nats_token(m->c->bus.nats, f, &token);
+    bool is_response = nats_parse_token(run->caller->bus.nats, f, &token);
 
-    if ((!is_response && !caller_is_heartbeat(m->c->bus.nats, f, &token)) ||
-        token <= m->c->tokens || token > m->c->tokens + CALL_GRAPH_MAX ||
-        !m->steps[token - m->c->tokens - 1].function)
+    if ((!is_response && !caller_is_heartbeat(run->caller->bus.nats, f, &token)) ||
+        token <= run->caller->last_token || token > run->caller->last_token + CALL_GRAPH_MAX ||
+        !run->steps[token - run->caller->last_token - 1].function)
         return;
-    size_t i = token - m->c->tokens - 1;
+    size_t i = token - run->caller->last_token - 1;
 
     if (!is_response)
-        call_watch_heartbeat(&m->watches[i], now_us);
-    else if (caller_should_retry(m->c, m->steps[i].function, f))
-        call_watch_retry_soon(&m->watches[i], now_us);
+        call_watch_on_heartbeat(&run->watches[i], now_us);
+    else if (caller_should_retry(run->caller, run->steps[i].function, f))
+        call_watch_retry_soon(&run->watches[i], now_us);
     else
-        on_response(m, &m->steps[i], f);
+        on_response(run, &run->steps[i], f);
 }
 
 /* The caller's server is lost, and with it the responses to all calls in flight. */
-static void reconnect_and_retry(struct graph_run *m)
+static void reconnect_and_retry(struct graph_run *run)
 {
-    if (clock_now_us() >= m->c->until_us || caller_reconnect(m->c)) {
-        fail_all(m, "the connection to the message bus was lost; the call may have completed");
+    if (clock_now_us() >= run->caller->deadline_us || caller_reconnect(run->caller)) {
+        fail_all(run, "the connection to the message bus was lost; the call may have completed");
         return;
     }
     for (size_t i = 0; i < CALL_GRAPH_MAX; i++)
-        m->watches[i] = (struct call_watch){0};
-    repeat_lost(m, clock_now_us(),
-                "its server of the message bus was lost; the call may have completed");
+        run->watches[i] = (struct call_watch){0};
+    retry_lost_calls(run, clock_now_us(),
+                     "its server of the message bus was lost; the call may have completed");
 }
 
-static void run_graph(struct graph_run *m)
+static void run_graph(struct graph_run *run)
 {
     struct call_step s;
     struct nats_frame f;
 
-    m->checked_us = clock_now_us();
+    run->checked_us = clock_now_us();
     for (;;) {
-        while (call_graph_next(m->graph, &s))
-            start_call(m, &s);
-        if (!m->waiting)
+        while (call_graph_next(run->graph, &s))
+            start_call(run, &s);
+        if (!run->inflight_n)
             return;
-        int r =
-            nats_next(m->c->bus.nats, &f, kith_time_min(m->c->until_us, m->checked_us + KITH_SEC));
+        int r = nats_next(run->caller->bus.nats, &f,
+                          kith_time_min(run->caller->deadline_us, run->checked_us + KITH_SEC));
         kith_time now_us = clock_now_us();
 
         if (r == NATS_LOST)
-            reconnect_and_retry(m);
-        else if (r == NATS_TIMEOUT && now_us >= m->c->until_us)
-            fail_all(m, "no answer in time");
+            reconnect_and_retry(run);
+        else if (r == NATS_TIMEOUT && now_us >= run->caller->deadline_us)
+            fail_all(run, "no answer in time");
         else if (r == 0)
-            on_frame(m, &f, now_us);
-        if (now_us - m->checked_us >= KITH_SEC)
-            repeat_lost(m, now_us, CALLER_GONE);
+            on_frame(run, &f, now_us);
+        if (now_us - run->checked_us >= KITH_SEC)
+            retry_lost_calls(run, now_us, CALLER_GONE);
     }
 }
 
@@ -174,7 +177,7 @@ int caller_call_many(struct caller *c, const json_t *request, json_t **ret)
 {
     struct buf why = {0};
 
-    if (!c->bus.nats || bus_need_calls(&c->bus, request))
+    if (!c->bus.nats || bus_authorize_calls(&c->bus, request))
         return KITH_FAILED;
     struct call_graph *graph = call_graph_new(request, &why);
 
@@ -184,16 +187,16 @@ int caller_call_many(struct caller *c, const json_t *request, json_t **ret)
         buf_deinit(&why);
         return status;
     }
-    struct graph_run *m = mem_alloc(sizeof(*m)); /* too large for the stack */
+    struct graph_run *run = mem_alloc(sizeof(*run)); /* too large for the stack */
 
-    m->c = c;
-    m->graph = graph;
+    run->caller = c;
+    run->graph = graph;
     if (!c->cache)
         c->cache = call_cache_new(CACHE_BYTES);
-    run_graph(m);
-    c->tokens += CALL_GRAPH_MAX; /* a late response must not match a call of the next request */
+    run_graph(run);
+    c->last_token += CALL_GRAPH_MAX; /* a late response must not match a call of the next request */
     *ret = call_graph_response(graph);
     call_graph_free(graph);
-    mem_free(m);
+    mem_free(run);
     return KITH_DONE;
 }

@@ -9,7 +9,8 @@
 #include <string.h>
 
 #define NO_RESPONDERS 503
-#define SETTLE_US     (10 * KITH_SEC) /* a worker notices within 8 s that its server is silent */
+#define WORKER_RECONNECT_US                                                                        \
+    (10 * KITH_SEC) /* a worker notices within 8 s that its server is silent */
 
 /* Deadline propagation: a program that serves a call passes on only its remaining time. */
 void caller_reset_deadline(struct caller *c)
@@ -19,12 +20,12 @@ void caller_reset_deadline(struct caller *c)
         deadline ? strtoll(deadline, NULL, 10) - clock_wall_us() / KITH_MS : BUS_DEFAULT_TIMEOUT_MS;
     int64_t max_ms = connection_timeout_ms(c->bus.conn, BUS_DEFAULT_TIMEOUT_MS);
 
-    c->until_us = clock_now_us() + (left_ms < max_ms ? left_ms : max_ms) * KITH_MS;
+    c->deadline_us = clock_now_us() + (left_ms < max_ms ? left_ms : max_ms) * KITH_MS;
 }
 
 void caller_watch_heartbeats(struct nats *n)
 {
-    const char *name = nats_chunks(n);
+    const char *name = nats_delivery_subject(n);
     struct buf all = {0};
 
     if (getenv("KITH_MESSAGES_NAME")) /* Services lack this permission. */
@@ -44,22 +45,22 @@ int caller_open(struct caller *c, struct connection *conn)
     if (status)
         return status;
     if (!getenv("KITH_MESSAGES")) /* Services cannot list the functions. */
-        bus_learn_functions(conn, NULL, &c->book);
+        bus_list_functions(conn, NULL, &c->book);
     caller_watch_heartbeats(c->bus.nats);
     /* A server reloads its accounts for a new token, and then closes connections that were in their handshake. */
-    if (c->bus.holder.has_token && nats_ping(c->bus.nats, c->until_us) == NATS_LOST)
+    if (c->bus.holder.has_token && nats_ping(c->bus.nats, c->deadline_us) == NATS_LOST)
         return caller_reconnect(c);
     return KITH_DONE;
 }
 
 int caller_reconnect(struct caller *c)
 {
-    c->bus.until_us = c->until_us;
+    c->bus.deadline_us = c->deadline_us;
     int status = bus_reconnect(&c->bus);
 
     if (status == KITH_DONE)
         caller_watch_heartbeats(c->bus.nats);
-    c->settled_us = clock_now_us() + SETTLE_US;
+    c->workers_back_us = clock_now_us() + WORKER_RECONNECT_US;
     return status;
 }
 
@@ -74,7 +75,7 @@ void caller_close(struct caller *c)
 
 void caller_post(struct caller *c, const char *function, const char *text, uint64_t token)
 {
-    kith_time left_us = c->until_us - clock_now_us();
+    kith_time left_us = c->deadline_us - clock_now_us();
 
     buf_reset(&c->headers);
     /* Headers cost servers more than a small payload, so the default timeout is omitted. */
@@ -96,10 +97,10 @@ bool caller_is_heartbeat(const struct nats *n, const struct nats_frame *f, uint6
     size_t before = strlen(BUS_ALIVE);
 
     return bytes_starts(f->subject, bytes_str(BUS_ALIVE)) &&
-           nats_token(n,
-                      &(struct nats_frame){
-                          .subject = bytes_of(f->subject.data + before, f->subject.len - before)},
-                      token);
+           nats_parse_token(n,
+                            &(struct nats_frame){.subject = bytes_of(f->subject.data + before,
+                                                                     f->subject.len - before)},
+                            token);
 }
 
 bool caller_may_repeat(const struct caller *c, const char *function)
@@ -109,12 +110,12 @@ bool caller_may_repeat(const struct caller *c, const char *function)
 
 bool caller_should_retry(const struct caller *c, const char *function, const struct nats_frame *f)
 {
-    return nats_frame_status(f) == NO_RESPONDERS && clock_now_us() < c->settled_us &&
+    return nats_frame_status(f) == NO_RESPONDERS && clock_now_us() < c->workers_back_us &&
            caller_may_repeat(c, function);
 }
 
 /* Matches JetStream's publish acknowledgement. Only older servers write the space. */
-bool caller_is_receipt(const struct nats_frame *f)
+bool caller_is_stream_ack(const struct nats_frame *f)
 {
     char start[160], end = 0;
 
@@ -136,7 +137,7 @@ bool caller_is_refused(const struct caller *c, const char *function, const struc
         buf_str(why, "no instance serves it: `kith functions` lists the available functions");
     else if (error.len)
         buf_append(why, error.data, error.len);
-    else if (caller_is_receipt(f))
+    else if (caller_is_stream_ack(f))
         buf_str(why, CALLER_STORED);
     return why->len > 0;
 }
@@ -158,30 +159,30 @@ enum { WORKER_LOST = NATS_LOST + 1, NO_SERVER };
 static int await_response(struct caller *c, const char *function, const char *text,
                           struct nats_frame *f)
 {
-    uint64_t token = ++c->tokens, found;
+    uint64_t token = ++c->last_token, found;
     struct call_watch w = {0};
     bool may_repeat = caller_may_repeat(c, function);
 
     caller_post(c, function, text, token);
-    call_watch_sent(&w, may_repeat, clock_now_us());
+    call_watch_on_sent(&w, may_repeat, clock_now_us());
     for (;;) {
-        int r = nats_next(c->bus.nats, f, kith_time_min(c->until_us, w.lost_us));
+        int r = nats_next(c->bus.nats, f, kith_time_min(c->deadline_us, w.lost_us));
 
-        if (r == NATS_TIMEOUT && w.lost_us < c->until_us)
+        if (r == NATS_TIMEOUT && w.lost_us < c->deadline_us)
             r = WORKER_LOST;
         if ((r == WORKER_LOST || r == NATS_LOST) && may_repeat) {
             if (r == NATS_LOST && caller_reconnect(c))
                 return NO_SERVER;
             caller_post(c, function, text, token);
-            call_watch_sent(&w, may_repeat, clock_now_us());
+            call_watch_on_sent(&w, may_repeat, clock_now_us());
         } else if (r) {
             return r;
-        } else if (nats_token(c->bus.nats, f, &found) && found == token) {
+        } else if (nats_parse_token(c->bus.nats, f, &found) && found == token) {
             if (!caller_should_retry(c, function, f))
                 return 0;
             call_watch_retry_soon(&w, clock_now_us());
         } else if (caller_is_heartbeat(c->bus.nats, f, &found) && found == token) {
-            call_watch_heartbeat(&w, clock_now_us());
+            call_watch_on_heartbeat(&w, clock_now_us());
         }
     }
 }

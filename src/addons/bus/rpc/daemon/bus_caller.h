@@ -15,10 +15,10 @@
 struct caller {
     struct bus_link bus; /* bus.nats is NULL after a failed reconnect. */
     struct function_book book;
-    kith_time until_us;
-    kith_time settled_us; /* Workers that lost the same server have reconnected by then. */
+    kith_time deadline_us;
+    kith_time workers_back_us; /* Workers that lost the same server have reconnected by then. */
     struct buf headers;
-    uint64_t tokens;
+    uint64_t last_token;
     struct call_cache *cache; /* results of pure functions, for caller_call_many() */
 };
 
@@ -37,7 +37,7 @@ bool caller_may_repeat(const struct caller *c, const char *function);
 /* Whether to retry a call that had no responders, because its workers may still be reconnecting too. */
 bool caller_should_retry(const struct caller *c, const char *function, const struct nats_frame *f);
 /* Whether a stream acknowledged the call as a message: CALLER_STORED. */
-bool caller_is_receipt(const struct nats_frame *f);
+bool caller_is_stream_ack(const struct nats_frame *f);
 /* Returns true, with the reason in *why, if the frame is an error instead of a result. */
 bool caller_is_refused(const struct caller *c, const char *function, const struct nats_frame *f,
                        struct buf *why);

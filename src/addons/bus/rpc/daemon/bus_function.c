@@ -31,8 +31,8 @@ struct job {
     json_t *arguments;
     char *reply;
     struct traceparent trace;
-    kith_time heartbeat_us, until_us, timeout_us;
-    bool queueable, runs, timed_out;
+    kith_time next_heartbeat_us, deadline_us, timeout_us;
+    bool queueable, running, timed_out;
     struct program program;
 };
 
@@ -60,12 +60,13 @@ static void on_sigterm(int signal)
 
 static void send_result(struct worker *w, const char *reply, struct bytes text)
 {
-    /* Any header distinguishes a result from a stream's acknowledgement: see caller_is_receipt(). */
-    const char *mark = bytes_starts(text, bytes_str("{\"stream\"")) ? "Kith-Result: true\r\n" : "";
+    /* Any header distinguishes a result from a stream's acknowledgement: see caller_is_stream_ack(). */
+    const char *header =
+        bytes_starts(text, bytes_str("{\"stream\"")) ? "Kith-Result: true\r\n" : "";
 
     w->succeeded++;
     nats_publish(w->nats, (struct nats_message){.subject = bytes_str(reply),
-                                                .headers = bytes_str(mark),
+                                                .headers = bytes_str(header),
                                                 .payload = text});
 }
 
@@ -93,7 +94,7 @@ static void remove_job(struct worker *w, size_t i)
 {
     struct job *j = &w->jobs[i];
 
-    if (j->runs) {
+    if (j->running) {
         program_deinit(&j->program);
         w->running--;
     }
@@ -112,10 +113,10 @@ static int start_job(struct worker *w, struct job *j)
     char name[FUNCTION_SPEC_NAME_MAX + 1], ms[24];
 
     if (j->queueable)
-        j->until_us = clock_now_us() + j->timeout_us;
+        j->deadline_us = clock_now_us() + j->timeout_us;
     snprintf(name, sizeof(name), BYTES_FMT, BYTES_ARG(j->function->spec.name));
     snprintf(ms, sizeof(ms), "%" PRId64,
-             clock_wall_us() / KITH_MS + (j->until_us - clock_now_us()) / KITH_MS);
+             clock_wall_us() / KITH_MS + (j->deadline_us - clock_now_us()) / KITH_MS);
     setenv("KITH_FUNCTION", name, 1);
     setenv("KITH_DEADLINE", ms, 1);
     if (j->trace.s[0])
@@ -126,15 +127,15 @@ static int start_job(struct worker *w, struct job *j)
     int r = program_start(&j->program, w->argv, environ, buf_bytes(&text));
 
     buf_deinit(&text);
-    j->runs = r == 0;
-    w->running += j->runs;
+    j->running = r == 0;
+    w->running += j->running;
     return r;
 }
 
 static void start_waiting(struct worker *w)
 {
     for (size_t i = 0; i < w->jobs_n && w->running < RUNNING_MAX; i++) {
-        int r = w->jobs[i].runs ? 0 : start_job(w, &w->jobs[i]);
+        int r = w->jobs[i].running ? 0 : start_job(w, &w->jobs[i]);
 
         if (r) {
             struct buf why = {0};
@@ -190,13 +191,13 @@ static void send_heartbeat(struct worker *w, struct job *j, kith_time now_us)
 {
     struct buf to = {0};
 
-    if (now_us < j->heartbeat_us)
+    if (now_us < j->next_heartbeat_us)
         return;
     buf_printf(&to, BUS_ALIVE "%s", j->reply);
     nats_publish(w->nats, (struct nats_message){.subject = buf_bytes(&to),
-                                                .payload = bytes_str(j->runs ? "" : BUS_WAITS)});
+                                                .payload = bytes_str(j->running ? "" : BUS_WAITS)});
     buf_deinit(&to);
-    j->heartbeat_us = now_us + KITH_SEC;
+    j->next_heartbeat_us = now_us + KITH_SEC;
 }
 
 /* Responds to finished jobs, kills those that timed out, and starts queued ones. */
@@ -207,18 +208,18 @@ static void advance_jobs(struct worker *w)
     for (size_t i = 0; i < w->jobs_n; i++) {
         struct job *j = &w->jobs[i];
         int status = 0;
-        bool finished = j->runs && program_advance(&j->program, &status);
+        bool finished = j->running && program_advance(&j->program, &status);
 
         if (!finished && !j->timed_out)
             send_heartbeat(w, j, now_us);
 
-        if (stopping && j->queueable && !j->runs) { /* It might not start before the shutdown. */
+        if (stopping && j->queueable && !j->running) { /* It might not start before the shutdown. */
             send_not_run(w, j->reply);
             finished = true;
-        } else if (!finished && !j->timed_out && now_us >= j->until_us) {
+        } else if (!finished && !j->timed_out && now_us >= j->deadline_us) {
             j->timed_out = true;
             send_error(w, j->reply, 504, "no answer in time");
-            if (j->runs)
+            if (j->running)
                 program_kill(&j->program);
             else
                 finished = true;
@@ -227,7 +228,7 @@ static void advance_jobs(struct worker *w)
         } else if (finished && !j->timed_out) {
             struct buf why = {0};
 
-            program_why(&j->program, status, &why);
+            program_describe_failure(&j->program, status, &why);
             send_error(w, j->reply, 500, buf_cstr(&why));
             buf_deinit(&why);
         }
@@ -282,7 +283,7 @@ static void on_call(struct worker *w, const struct nats_frame *f)
                          .arguments = arguments,
                          .reply = reply,
                          .trace = bus_trace_read(f),
-                         .until_us = queueable ? KITH_NEVER : clock_now_us() + timeout_of(f),
+                         .deadline_us = queueable ? KITH_NEVER : clock_now_us() + timeout_of(f),
                          .timeout_us = timeout_of(f),
                          .queueable = queueable};
         send_heartbeat(w, &w->jobs[w->jobs_n - 1], clock_now_us()); /* Before anything can fail. */
@@ -314,14 +315,14 @@ static void on_discovery(struct worker *w, const struct nats_frame *f)
 {
     static const char *const verbs[] = {"PING", "INFO", "STATS"};
     static const char *const types[] = {"ping", "info", "stats"};
-    struct buf whole = {0}, type = {0};
+    struct buf subject = {0}, type = {0};
     bool matches = false;
     size_t verb = 0;
 
     for (size_t i = 0; i < 3 && !matches; i++) {
-        buf_reset(&whole);
-        buf_printf(&whole, "$SRV.%s.%s.%s", verbs[i], w->service, w->id);
-        struct bytes full = buf_bytes(&whole);
+        buf_reset(&subject);
+        buf_printf(&subject, "$SRV.%s.%s.%s", verbs[i], w->service, w->id);
+        struct bytes full = buf_bytes(&subject);
 
         matches = bytes_starts(full, f->subject) &&
                   (f->subject.len == full.len || full.data[f->subject.len] == '.') &&
@@ -350,7 +351,7 @@ static void on_discovery(struct worker *w, const struct nats_frame *f)
         json_decref(response);
         mem_free(reply);
     }
-    buf_deinit(&whole);
+    buf_deinit(&subject);
     buf_deinit(&type);
 }
 
@@ -377,14 +378,14 @@ static void wait_for_events(const struct worker *w)
     kith_time next_us = clock_now_us() + KITH_SEC;
     size_t n = 0;
 
-    polls[n++] = nats_poll(w->nats);
+    polls[n++] = nats_pollfd(w->nats);
     for (size_t i = 0; i < w->jobs_n; i++) {
-        if (w->jobs[i].runs)
-            n += program_polls(&w->jobs[i].program, &polls[n]);
+        if (w->jobs[i].running)
+            n += program_fill_pollfds(&w->jobs[i].program, &polls[n]);
         if (!w->jobs[i].timed_out)
-            next_us = kith_time_min(next_us, w->jobs[i].until_us);
+            next_us = kith_time_min(next_us, w->jobs[i].deadline_us);
         if (!w->jobs[i].timed_out)
-            next_us = kith_time_min(next_us, w->jobs[i].heartbeat_us);
+            next_us = kith_time_min(next_us, w->jobs[i].next_heartbeat_us);
     }
     kith_time left_us = next_us - clock_now_us();
 
@@ -414,23 +415,23 @@ static int serve_connection(struct worker *w)
         if (receive_all(w) == NATS_LOST || nats_keepalive(w->nats) == NATS_LOST)
             return KITH_FAILED;
         start_waiting(w);
-        if (!w->jobs_n && clock_now_us() >= end_us && nats_poll(w->nats).events == POLLIN)
+        if (!w->jobs_n && clock_now_us() >= end_us && nats_pollfd(w->nats).events == POLLIN)
             return KITH_DONE;
         wait_for_events(w);
     }
 }
 
 /* Aborts all jobs: a reply is permitted only on the connection that received the request. */
-static void drop_all(struct worker *w)
+static void abort_all_jobs(struct worker *w)
 {
     int status;
 
     while (w->jobs_n) {
         struct job *j = &w->jobs[0];
 
-        if (j->runs)
+        if (j->running)
             program_kill(&j->program);
-        while (j->runs && !program_advance(&j->program, &status))
+        while (j->running && !program_advance(&j->program, &status))
             connection_pause();
         remove_job(w, 0);
     }
@@ -481,7 +482,7 @@ int bus_function_serve(struct connection *conn, char *const *argv)
 
         if (ended)
             kith_progress("kith: the message bus: %s", nats_why(w->nats));
-        drop_all(w);
+        abort_all_jobs(w);
         bus_close(&b);
         if (ended == KITH_DONE)
             break;

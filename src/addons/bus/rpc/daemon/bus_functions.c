@@ -8,21 +8,22 @@
 
 static bool is_bus_usable(struct connection *conn)
 {
-    struct conn_result a =
+    struct conn_result res =
         connection_try(conn, WIRE_GET_BUS, &(struct get_bus){0}, CONN_TIMEOUT_MS);
-    const struct bus *info = a.response;
+    const struct bus *info = res.response;
 
-    return a.result == KITH_CLIENT_OK && a.kind == WIRE_BUS && info->servers_n &&
-           (!info->holder || bus_may(&(struct bus_link){.conn = conn, .holder.has_token = true},
-                                     ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)));
+    return res.result == KITH_CLIENT_OK && res.kind == WIRE_BUS && info->servers_n &&
+           (!info->holder ||
+            bus_is_allowed(&(struct bus_link){.conn = conn, .holder.has_token = true},
+                           ACCESS_RIGHT_RUN, authority_wildcard(OBJECT_KIND_ANY)));
 }
 
 static void add_declared(struct connection *conn, struct function_book *ret)
 {
-    struct conn_result a = connection_try(
+    struct conn_result res = connection_try(
         conn, WIRE_GET_SERVICES, &(struct get_services){.functions = true}, CONN_TIMEOUT_MS);
     const struct services *all =
-        a.result == KITH_CLIENT_OK && a.kind == WIRE_SERVICES ? a.response : NULL;
+        res.result == KITH_CLIENT_OK && res.kind == WIRE_SERVICES ? res.response : NULL;
 
     for (uint32_t i = 0; all && i < all->services_n; i++) {
         for (uint32_t j = 0; j < all->services[i].functions_n; j++)
@@ -38,7 +39,7 @@ static struct bytes text_of(const json_t *object, const char *name)
 }
 
 /* Adds the endpoints from a NATS micro service's INFO response. Properties missing from its metadata stay empty. */
-static void add_found(struct function_book *ret, struct bytes text)
+static void add_discovered(struct function_book *ret, struct bytes text)
 {
     json_t *info = json_loadb((const char *)text.data, text.len, 0, NULL);
     const json_t *endpoints = json_object_get(info, "endpoints"), *e;
@@ -63,7 +64,7 @@ static void add_found(struct function_book *ret, struct bytes text)
     json_decref(info);
 }
 
-void bus_learn_functions(struct connection *conn, struct bus_link *b, struct function_book *ret)
+void bus_list_functions(struct connection *conn, struct bus_link *b, struct function_book *ret)
 {
     struct nats_frame f;
 
@@ -74,7 +75,7 @@ void bus_learn_functions(struct connection *conn, struct bus_link *b, struct fun
 
     nats_post(b->nats, (struct nats_message){.subject = bytes_str("$SRV.INFO")}, 1);
     while (nats_next(b->nats, &f, until_us) == 0)
-        add_found(ret, f.payload);
+        add_discovered(ret, f.payload);
 }
 
 int bus_find_functions(struct connection *conn, struct function_book *ret)
@@ -83,7 +84,7 @@ int bus_find_functions(struct connection *conn, struct function_book *ret)
     int status = is_bus_usable(conn) ? bus_open(&b, conn) : KITH_DONE;
 
     if (status == KITH_DONE)
-        bus_learn_functions(conn, b.nats ? &b : NULL, ret);
+        bus_list_functions(conn, b.nats ? &b : NULL, ret);
     bus_close(&b);
     return status;
 }

@@ -27,7 +27,7 @@ static int spawn_child(struct program *p, char *const *argv, char *const *env, c
                                             .fds = {child_fds[0], child_fds[1], child_fds[2]},
                                             .fds_n = 3,
                                             .sets_mask = true,
-                                            .defaults = SPAWN_SIGNAL(SIGPIPE),
+                                            .reset_signals = SPAWN_SIGNAL(SIGPIPE),
                                             .group = SPAWN_OWN_GROUP});
 }
 
@@ -58,7 +58,7 @@ int program_start(struct program *p, char *const *argv, char *const *env, struct
     return 0;
 }
 
-size_t program_polls(const struct program *p, struct pollfd *ret)
+size_t program_fill_pollfds(const struct program *p, struct pollfd *ret)
 {
     const struct pollfd all[] = {
         {p->pidfd, POLLIN, 0}, {p->in, POLLOUT, 0}, {p->out, POLLIN, 0}, {p->err, POLLIN, 0}};
@@ -144,7 +144,7 @@ void program_deinit(struct program *p)
     buf_deinit(&p->errors);
 }
 
-void program_why(const struct program *p, int status, struct buf *out)
+void program_describe_failure(const struct program *p, int status, struct buf *out)
 {
     size_t end = p->errors.len, begin;
 

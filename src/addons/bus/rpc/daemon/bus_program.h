@@ -22,7 +22,7 @@ struct program {
 
 /* Returns 0 or an errno value. `input` is copied. */
 int program_start(struct program *p, char *const *argv, char *const *env, struct bytes input);
-size_t program_polls(const struct program *p, struct pollfd *ret);
+size_t program_fill_pollfds(const struct program *p, struct pollfd *ret);
 /* Transfers input and output without blocking. Returns true once the program has exited; *status is then as from
  * waitpid(), and all output has been read. */
 bool program_advance(struct program *p, int *status);
@@ -30,6 +30,6 @@ void program_kill(struct program *p); /* Sends SIGKILL; program_advance() report
 void program_deinit(struct program *p);
 
 /* Appends why the program failed: an oversized result, its last line on stderr, or how it exited. */
-void program_why(const struct program *p, int status, struct buf *out);
+void program_describe_failure(const struct program *p, int status, struct buf *out);
 
 #endif

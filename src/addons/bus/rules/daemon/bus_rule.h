@@ -29,15 +29,15 @@
 /* An ephemeral pull consumer that reads a stream in order. The server deletes it when it is idle. */
 struct bus_tap {
     char stream[80], consumer[80];
-    uint64_t left; /* Messages pending when it was opened. */
+    uint64_t pending; /* Messages pending when it was opened. */
 };
-struct bus_from { /* A start position; the first field that is set applies. */
+struct bus_start_position { /* A start position; the first field that is set applies. */
     uint64_t seq;
     int64_t at_ms;
     bool all; /* From the oldest message; otherwise only new ones. */
 };
 int bus_tap_open(struct bus_link *b, struct bus_tap *ret, const char *stream, const char *subject,
-                 struct bus_from from);
+                 struct bus_start_position from);
 /* Sends a pull request. With a waits_ms of 0, it returns only existing messages. A reply with `token` ends the
  * request early. */
 void bus_tap_pull(const struct bus_tap *t, struct nats *n, size_t batch, int64_t waits_ms,
@@ -64,8 +64,8 @@ int bus_rule_replay(struct bus_link *b, const struct bus_rule_replay *replay,
 
 /* Finds the stream that stores `subject`, and its last sequence number (ret_last may be NULL). Reports an error and
  * returns KITH_FAILED unless there is exactly one such stream, and it is not a queue. */
-int bus_rule_stream(struct bus_link *b, char *ret, size_t size, struct bytes subject,
-                    uint64_t *ret_last);
+int bus_rule_find_stream(struct bus_link *b, char *ret, size_t size, struct bytes subject,
+                         uint64_t *ret_last);
 
 /* Creates a KV bucket if it is missing. Its keys are the subjects $KV.BUCKET.KEY of the stream KV_BUCKET. */
 int bus_bucket_prepare(struct bus_link *b, const char *bucket);
@@ -76,7 +76,7 @@ int bus_bucket_get(struct bus_link *b, struct bus_stored *ret, const char *bucke
 /* Deletes the keys that match `key`, which may have wildcards, without leaving tombstones. Only for Kith's own
  * buckets. */
 int bus_bucket_erase(struct bus_link *b, const char *bucket, const char *key, struct arena *mem);
-int bus_rule_buckets(struct bus_link *b); /* Creates the three buckets of rules. */
+int bus_rule_create_buckets(struct bus_link *b); /* Creates the three buckets of rules. */
 
 /* Creates the queue of commands, and the service that executes them. */
 int bus_rule_do_prepare(struct bus_link *b);
@@ -94,7 +94,7 @@ void rule_book_deinit(struct rule_book *b);
 struct rule_input {
     struct bus_link link;
     struct rule_book book;
-    uint64_t tokens;
+    uint64_t last_token;
     /* All input up to this time has been read. Timeouts are measured against it. */
     kith_time read_us;
 };
@@ -109,7 +109,7 @@ struct rule_output {
     struct bytes failure; /* Why the call failed. */
     struct bus_outgoing message;
 };
-struct rule_output rule_output_copy(const struct rule_output *w, struct arena *mem);
+struct rule_output rule_output_copy(const struct rule_output *output, struct arena *mem);
 
 /* One rule's outputs that wait for their call, or for an earlier output's call. A zeroed struct is valid and empty. */
 struct rule_calls {
@@ -127,25 +127,25 @@ struct rule_out {
     struct arena mem; /* Holds the data of `pending`. */
     struct rule_output pending[BUS_BATCH_MAX];
     size_t n;
-    struct rule_known { /* Caches whether a stream stores a subject. */
+    struct cached_subject { /* Caches whether a stream stores a subject. */
         char subject[128];
         bool stored;
         kith_time until_us;
-    } known[64];
-    size_t known_at;
+    } subject_cache[64];
+    size_t next_cache_slot;
     bool failed; /* An output could not be delivered, so no checkpoint may be written. */
 };
 /* Whether an earlier process already published it. */
-bool rule_is_duplicate(struct rule_out *out, const struct rule_output *w);
+bool rule_is_duplicate(struct rule_out *out, const struct rule_output *output);
 void rule_out_on_result(void *job,
                         const struct rule_result *r); /* The callback for rule_run_new(). */
-void rule_out_add(struct rule_out *out, const struct rule_output *w);
+void rule_out_add(struct rule_out *out, const struct rule_output *output);
 /* Publishes the batch, and waits until it is stored. Sets `failed` on error. */
 void rule_out_flush(struct rule_out *out);
 
 void rule_calls_deinit(struct rule_calls *c);
-void rule_calls_add(struct rule_calls *c, const struct rule_output *w);
-bool rule_calls_pending(const struct rule_calls *c);
+void rule_calls_add(struct rule_calls *c, const struct rule_output *output);
+bool rule_calls_has_pending(const struct rule_calls *c);
 /* These two return false if the token belongs to none of these calls. */
 bool rule_calls_on_response(struct rule_calls *c, uint64_t token, const struct nats_frame *f);
 bool rule_calls_on_heartbeat(struct rule_calls *c, uint64_t token, const struct nats_frame *f);
@@ -164,10 +164,10 @@ bool rule_position_covers(struct rule_position position, const struct nats_deliv
 struct rule_source {
     const char *subject;
     int64_t from_ms; /* The start time if there is no position yet; 0 for the oldest message. */
-    struct rule_position position; /* The last message processed. */
-    struct rule_position acted;    /* Results up to this message were already published. */
+    struct rule_position position;  /* The last message processed. */
+    struct rule_position published; /* Results up to this message were already published. */
     /* When the server last responded. Only until then is the source known to be idle rather than unreachable. */
-    int64_t known_ms;
+    int64_t last_contact_ms;
     struct bus_tap tap;
     bool is_open;
     uint64_t token; /* Of the pending pull request, or 0. */
@@ -205,13 +205,13 @@ struct rule_job {
     uint64_t parts_set;  /* Which of the two sets of checkpoint parts is current. */
     uint64_t saves;      /* Number of checkpoints, over all revisions. */
     bool changed;        /* Since the last checkpoint. */
-    bool acted;          /* It has produced output since the last checkpoint. */
+    bool has_output;     /* It has produced output since the last checkpoint. */
     uint64_t failed;     /* Results that became dead letters. */
     kith_time logged_us; /* When a dead letter was last logged. */
-    uint64_t shown_results, shown_waiting; /* At the last rule_job_save_metrics(). */
-    kith_time metrics_us; /* When the metrics are next saved; 0 if no call is in flight. */
-    kith_time saved_us;
-    kith_time saving_us; /* Duration of the last checkpoint. */
+    uint64_t reported_results, reported_waiting; /* At the last rule_job_save_metrics(). */
+    kith_time next_metrics_us; /* When the metrics are next saved; 0 if no call is in flight. */
+    kith_time last_save_us;
+    kith_time save_duration_us; /* Duration of the last checkpoint. */
 };
 /* Loads the checkpoint: the positions, and the state if the rule's file is unchanged. */
 int rule_job_load(struct bus_link *b, struct rule_job *job);

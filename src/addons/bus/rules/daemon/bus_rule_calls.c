@@ -11,7 +11,8 @@
 
 #include <stdlib.h>
 
-#define BOOK_US KITH_SEC /* Reload interval; the daemon rewrites the file when functions change. */
+#define BOOK_RELOAD_US                                                                             \
+    KITH_SEC /* Reload interval; the daemon rewrites the file when functions change. */
 
 struct rule_call {
     struct rule_output result;
@@ -35,7 +36,7 @@ static void read_book(struct rule_book *b)
     const char *dir = getenv("KITH_MESSAGES"), *service;
     struct buf path = {0}, text = {0};
 
-    b->due_us = clock_now_us() + BOOK_US;
+    b->due_us = clock_now_us() + BOOK_RELOAD_US;
     buf_printf(&path, "%s/" BUS_RULE_CALLABLE, dir ? dir : ".");
     if (file_read(&text, buf_cstr(&path), FILE_SPEC_TEXT_MAX) == 0 &&
         !bytes_equal(buf_bytes(&text), buf_bytes(&b->text))) {
@@ -65,20 +66,20 @@ void rule_calls_deinit(struct rule_calls *c)
     *c = (struct rule_calls){0};
 }
 
-bool rule_calls_pending(const struct rule_calls *c)
+bool rule_calls_has_pending(const struct rule_calls *c)
 {
     return c->first < c->n;
 }
 
-void rule_calls_add(struct rule_calls *c, const struct rule_output *w)
+void rule_calls_add(struct rule_calls *c, const struct rule_output *output)
 {
     if (c->n == c->capacity) {
         c->capacity = c->capacity ? 2 * c->capacity : BUS_BATCH_MAX;
         c->items = mem_grow(c->items, c->capacity, sizeof(*c->items));
     }
-    c->items[c->n++] = (struct rule_call){.result = rule_output_copy(w, &c->mem),
-                                          .finished = !w->call.len || w->loops};
-    c->results += w->job != NULL;
+    c->items[c->n++] = (struct rule_call){.result = rule_output_copy(output, &c->mem),
+                                          .finished = !output->call.len || output->loops};
+    c->results += output->job != NULL;
 }
 
 /* Returns the end of the window of calls that may be in flight. */
@@ -93,17 +94,17 @@ static void apply_response(struct rule_calls *c, struct rule_call *call, const s
     struct bytes refusal = nats_frame_header(lines, "Nats-Service-Error");
 
     if (nats_frame_status(f)) {
-        async_call_no_responders(&call->state, clock_now_us());
+        async_call_on_no_responders(&call->state, clock_now_us());
         return;
     }
     if (nats_frame_header(lines, BUS_NOT_RUN).len) {
-        async_call_returned(&call->state, clock_now_us());
+        async_call_on_returned(&call->state, clock_now_us());
         return;
     }
     if (refusal.len)
         call->result.failure =
             bytes_str(arena_printf(&c->mem, "it is refused: " BYTES_FMT, BYTES_ARG(refusal)));
-    else if (caller_is_receipt(f))
+    else if (caller_is_stream_ack(f))
         call->result.failure = bytes_str(CALLER_STORED);
     else
         call->result.message.payload = arena_bytes(&c->mem, f->payload);
@@ -134,7 +135,8 @@ bool rule_calls_on_heartbeat(struct rule_calls *c, uint64_t token, const struct 
     struct rule_call *call = find_call(c, token);
 
     if (call)
-        async_call_heartbeat(&call->state, bytes_equal_str(f->payload, BUS_WAITS), clock_now_us());
+        async_call_on_heartbeat(&call->state, bytes_equal_str(f->payload, BUS_WAITS),
+                                clock_now_us());
     return call != NULL;
 }
 
@@ -142,7 +144,7 @@ static void send_call(struct rule_call *call, struct rule_input *input)
 {
     struct buf headers = {0};
 
-    call->token = call->token ? call->token : ++input->tokens;
+    call->token = call->token ? call->token : ++input->last_token;
     buf_printf(&headers, "Nats-Msg-Id: %s\r\n" BUS_QUEUEABLE ": true\r\n", call->result.message.id);
     nats_post(input->link.nats,
               (struct nats_message){.subject = call->result.call,
@@ -151,7 +153,7 @@ static void send_call(struct rule_call *call, struct rule_input *input)
                                     .call = true},
               call->token);
     buf_deinit(&headers);
-    async_call_sent(&call->state, clock_now_us());
+    async_call_on_sent(&call->state, clock_now_us());
 }
 
 /* Sends or fails the call if that is due. Returns its next deadline. */
@@ -178,7 +180,7 @@ static kith_time advance_call(const struct rule_calls *c, struct rule_call *call
 
 static void release_finished(struct rule_calls *c, struct rule_out *out)
 {
-    for (; rule_calls_pending(c); c->first++) {
+    for (; rule_calls_has_pending(c); c->first++) {
         struct rule_call *call = &c->items[c->first];
 
         if (!call->finished)
@@ -195,7 +197,7 @@ kith_time rule_calls_advance(struct rule_calls *c, struct rule_out *out, struct 
     kith_time next_us = KITH_NEVER;
 
     release_finished(c, out);
-    if (rule_calls_pending(c) && clock_now_us() >= input->book.due_us)
+    if (rule_calls_has_pending(c) && clock_now_us() >= input->book.due_us)
         read_book(&input->book);
     for (size_t i = c->first; i < window_end(c); i++) {
         if (!c->items[i].finished)

@@ -70,59 +70,60 @@ int bus_rule_do_prepare(struct bus_link *b)
 
 /* ---- alerts ---- */
 
-struct control_metrics {
+struct alert_counters {
     struct {
         char rule[64];
         uint64_t n; /* Alerts since the last report. */
-        unsigned quiet;
+        unsigned idle_reports;
     } rules[ALERT_RULES_MAX];
     kith_time reported_us;
 };
 
-static int count_alert(struct control_metrics *f, struct bytes rule)
+static int count_alert(struct alert_counters *alerts, struct bytes rule)
 {
-    size_t free = ALERT_RULES_MAX;
+    size_t unused = ALERT_RULES_MAX;
 
     for (size_t i = 0; i < ALERT_RULES_MAX; i++) {
-        if (bytes_equal_str(rule, f->rules[i].rule)) {
-            f->rules[i].n++;
+        if (bytes_equal_str(rule, alerts->rules[i].rule)) {
+            alerts->rules[i].n++;
             return KITH_DONE;
         }
-        free = f->rules[i].rule[0] ? free : i;
+        unused = alerts->rules[i].rule[0] ? unused : i;
     }
-    if (free == ALERT_RULES_MAX)
+    if (unused == ALERT_RULES_MAX)
         return kith_failed("more than %d rules raise alerts: " BYTES_FMT " is skipped",
                            ALERT_RULES_MAX, BYTES_ARG(rule));
-    snprintf(f->rules[free].rule, sizeof(f->rules[free].rule), BYTES_FMT, BYTES_ARG(rule));
-    f->rules[free].n = 1;
-    f->reported_us = 0; /* Report immediately. */
+    snprintf(alerts->rules[unused].rule, sizeof(alerts->rules[unused].rule), BYTES_FMT,
+             BYTES_ARG(rule));
+    alerts->rules[unused].n = 1;
+    alerts->reported_us = 0; /* Report immediately. */
     return KITH_DONE;
 }
 
 /* Sends each rule's number of alerts to the daemon, in a `give_figures` (submit metrics) request. */
-static void report_metrics(struct connection *conn, struct control_metrics *f)
+static void report_metrics(struct connection *conn, struct alert_counters *alerts)
 {
-    if (clock_now_us() - f->reported_us < REPORT_US)
+    if (clock_now_us() - alerts->reported_us < REPORT_US)
         return;
-    f->reported_us = clock_now_us();
+    alerts->reported_us = clock_now_us();
     for (size_t i = 0; i < ALERT_RULES_MAX; i++) {
-        struct give_figures request = {.service = bytes_str(f->rules[i].rule),
+        struct give_figures request = {.service = bytes_str(alerts->rules[i].rule),
                                        .instance = bytes_str("rule"),
-                                       .requests = f->rules[i].n};
+                                       .requests = alerts->rules[i].n};
 
-        if (!f->rules[i].rule[0])
+        if (!alerts->rules[i].rule[0])
             continue;
         connection_try(conn, WIRE_GIVE_FIGURES, &request, CONN_TIMEOUT_MS);
-        f->rules[i].quiet = f->rules[i].n ? 0 : f->rules[i].quiet + 1;
-        f->rules[i].n = 0;
-        if (f->rules[i].quiet == IDLE_REPORTS_MAX)
-            f->rules[i].rule[0] = 0;
+        alerts->rules[i].idle_reports = alerts->rules[i].n ? 0 : alerts->rules[i].idle_reports + 1;
+        alerts->rules[i].n = 0;
+        if (alerts->rules[i].idle_reports == IDLE_REPORTS_MAX)
+            alerts->rules[i].rule[0] = 0;
     }
 }
 
 /* ---- commands ---- */
 
-static struct ulid id_of(const struct nats_delivery *d)
+static struct ulid derive_command_id(const struct nats_delivery *d)
 {
     struct ulid ret = {0};
 
@@ -136,7 +137,7 @@ static struct ulid id_of(const struct nats_delivery *d)
 static int send_change(struct connection *conn, enum command_kind kind, const json_t *words,
                        const struct nats_delivery *d, const char *rule)
 {
-    struct change request = {.id = id_of(d),
+    struct change request = {.id = derive_command_id(d),
                              .kind = kind,
                              .why = bytes_str(arena_printf(conn->mem, "the rule %s", rule))};
     const char *service = json_string_value(json_array_get(words, 1)),
@@ -182,7 +183,7 @@ static int run_job(struct connection *conn, const json_t *words)
     return status;
 }
 
-static int execute_command(struct connection *conn, struct control_metrics *metrics,
+static int execute_command(struct connection *conn, struct alert_counters *metrics,
                            const struct nats_frame *f, const struct nats_delivery *d)
 {
     static const struct {
@@ -223,7 +224,7 @@ static int send_ack(struct bus_link *b, const char *reply, const char *word)
 }
 
 /* Executes the next command, if one arrives in time. A failed command is redelivered. */
-static int process_next(struct bus_link *b, struct control_metrics *metrics)
+static int process_next(struct bus_link *b, struct alert_counters *metrics)
 {
     struct nats_message m = {.subject =
                                  bytes_str("$JS.API.CONSUMER.MSG.NEXT." STREAM "." BUS_WORKERS)};
@@ -250,9 +251,9 @@ static int process_next(struct bus_link *b, struct control_metrics *metrics)
     return kith_failed("the daemon of this host is gone");
 }
 
-int bus_rule_do(struct connection *conn)
+int bus_rule_serve_actions(struct connection *conn)
 {
-    static struct control_metrics metrics;
+    static struct alert_counters metrics;
     struct bus_link b = {0};
     int status = bus_connect_local_daemon(conn);
 

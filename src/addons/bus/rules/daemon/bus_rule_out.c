@@ -16,20 +16,20 @@
 #define STORE_TIMEOUT_S  10
 #define HOPS_MAX         16
 /* Minimum interval between log lines about one rule's dead letters. */
-#define QUIET_US (10 * KITH_SEC)
+#define LOG_INTERVAL_US (10 * KITH_SEC)
 
 /* ---- destinations ---- */
 
 static bool is_stored_subject(struct rule_out *out, struct bytes subject)
 {
-    size_t n = sizeof(out->known) / sizeof(*out->known);
+    size_t n = sizeof(out->subject_cache) / sizeof(*out->subject_cache);
 
     for (size_t i = 0; i < n; i++) {
-        if (out->known[i].until_us > clock_now_us() &&
-            bytes_equal_str(subject, out->known[i].subject))
-            return out->known[i].stored;
+        if (out->subject_cache[i].until_us > clock_now_us() &&
+            bytes_equal_str(subject, out->subject_cache[i].subject))
+            return out->subject_cache[i].stored;
     }
-    struct rule_known *k = &out->known[out->known_at++ % n];
+    struct cached_subject *k = &out->subject_cache[out->next_cache_slot++ % n];
 
     k->stored = !bus_is_unroutable(out->b, (struct nats_message){.subject = subject});
     snprintf(k->subject, sizeof(k->subject), BYTES_FMT, BYTES_ARG(subject));
@@ -40,27 +40,27 @@ static bool is_stored_subject(struct rule_out *out, struct bytes subject)
 static void count_dead(struct rule_job *job, struct bytes subject, const char *why)
 {
     job->failed++;
-    if (job->logged_us && clock_now_us() < job->logged_us + QUIET_US)
+    if (job->logged_us && clock_now_us() < job->logged_us + LOG_INTERVAL_US)
         return;
     job->logged_us = clock_now_us();
     kith_progress("%s: a message for " BYTES_FMT " is a dead letter: %s", job->name,
                   BYTES_ARG(subject), why);
 }
 
-static int store_dead_letter(struct rule_out *out, const struct rule_output *w,
+static int store_dead_letter(struct rule_out *out, const struct rule_output *output,
                              struct bytes subject, const char *why)
 {
-    struct bus_outgoing l = w->message;
+    struct bus_outgoing msg = output->message;
 
-    if (w->job)
-        count_dead(w->job, subject, why);
-    l.headers = bytes_str(
+    if (output->job)
+        count_dead(output->job, subject, why);
+    msg.headers = bytes_str(
         arena_printf(&out->mem, BYTES_FMT "Dead-Subject: " BYTES_FMT "\r\nDead-Reason: %s\r\n",
-                     BYTES_ARG(l.headers), BYTES_ARG(subject), why));
-    l.subject = bytes_str(arena_printf(&out->mem, "dead." BUS_RULES ".%.*s." BYTES_FMT,
-                                       (int)strcspn(l.id, "/"), l.id, BYTES_ARG(subject)));
+                     BYTES_ARG(msg.headers), BYTES_ARG(subject), why));
+    msg.subject = bytes_str(arena_printf(&out->mem, "dead." BUS_RULES ".%.*s." BYTES_FMT,
+                                         (int)strcspn(msg.id, "/"), msg.id, BYTES_ARG(subject)));
     bus_reset_deadline(out->b);
-    return bus_store(out->b, &l, 1);
+    return bus_store(out->b, &msg, 1);
 }
 
 /* ---- publishing ---- */
@@ -72,7 +72,7 @@ static int store_each(struct rule_out *out, const struct rule_output *const *all
 
     for (size_t i = 0; status == KITH_DONE && i < n; i++) {
         bus_reset_deadline(out->b);
-        out->b->until_us = clock_now_us() + STORE_TIMEOUT_S * KITH_SEC;
+        out->b->deadline_us = clock_now_us() + STORE_TIMEOUT_S * KITH_SEC;
         if (bus_store(out->b, &all[i]->message, 1))
             status =
                 store_dead_letter(out, all[i], all[i]->message.subject, "its stream refuses it");
@@ -81,13 +81,13 @@ static int store_each(struct rule_out *out, const struct rule_output *const *all
 }
 
 /* Publishes without acknowledgement, to current subscribers. */
-static int publish_plain(struct rule_out *out, const struct bus_outgoing *l)
+static int publish_plain(struct rule_out *out, const struct bus_outgoing *msg)
 {
     if (!out->b->nats)
         return KITH_FAILED;
-    nats_publish(
-        out->b->nats,
-        (struct nats_message){.subject = l->subject, .headers = l->headers, .payload = l->payload});
+    nats_publish(out->b->nats, (struct nats_message){.subject = msg->subject,
+                                                     .headers = msg->headers,
+                                                     .payload = msg->payload});
     return KITH_DONE;
 }
 
@@ -99,17 +99,18 @@ static int publish_pending(struct rule_out *out)
     int status = KITH_DONE;
 
     for (size_t i = 0; status == KITH_DONE && i < out->n; i++) {
-        struct rule_output *w = &out->pending[i];
+        struct rule_output *output = &out->pending[i];
 
-        if (w->loops)
-            status = store_dead_letter(out, w, w->message.subject,
+        if (output->loops)
+            status = store_dead_letter(out, output, output->message.subject,
                                        "it passed through 16 rules: do they form a cycle?");
-        else if (w->failure.len)
-            status = store_dead_letter(out, w, w->call, arena_str(&out->mem, w->failure));
-        else if (w->message.subject.len && !is_stored_subject(out, w->message.subject))
-            status = publish_plain(out, &w->message);
-        else if (w->message.subject.len && !rule_is_duplicate(out, w))
-            durable[n++] = w;
+        else if (output->failure.len)
+            status =
+                store_dead_letter(out, output, output->call, arena_str(&out->mem, output->failure));
+        else if (output->message.subject.len && !is_stored_subject(out, output->message.subject))
+            status = publish_plain(out, &output->message);
+        else if (output->message.subject.len && !rule_is_duplicate(out, output))
+            durable[n++] = output;
     }
     for (size_t i = 0; i < n; i++)
         messages[i] = durable[i]->message;
@@ -127,35 +128,35 @@ void rule_out_flush(struct rule_out *out)
     arena_reset(&out->mem);
 }
 
-struct rule_output rule_output_copy(const struct rule_output *w, struct arena *mem)
+struct rule_output rule_output_copy(const struct rule_output *output, struct arena *mem)
 {
-    struct rule_output ret = *w;
+    struct rule_output ret = *output;
 
-    ret.call = arena_bytes(mem, w->call);
-    ret.failure = arena_bytes(mem, w->failure);
-    ret.message = (struct bus_outgoing){.subject = arena_bytes(mem, w->message.subject),
-                                        .headers = arena_bytes(mem, w->message.headers),
-                                        .payload = arena_bytes(mem, w->message.payload),
-                                        .id = arena_str(mem, bytes_str(w->message.id))};
+    ret.call = arena_bytes(mem, output->call);
+    ret.failure = arena_bytes(mem, output->failure);
+    ret.message = (struct bus_outgoing){.subject = arena_bytes(mem, output->message.subject),
+                                        .headers = arena_bytes(mem, output->message.headers),
+                                        .payload = arena_bytes(mem, output->message.payload),
+                                        .id = arena_str(mem, bytes_str(output->message.id))};
     return ret;
 }
 
-void rule_out_add(struct rule_out *out, const struct rule_output *w)
+void rule_out_add(struct rule_out *out, const struct rule_output *output)
 {
     if (out->n == BUS_BATCH_MAX)
         rule_out_flush(out);
-    out->pending[out->n++] = rule_output_copy(w, &out->mem);
+    out->pending[out->n++] = rule_output_copy(output, &out->mem);
 }
 
 /* ---- results of rules ---- */
 
-static void add_output(struct rule_job *job, const struct rule_output *w)
+static void add_output(struct rule_job *job, const struct rule_output *output)
 {
-    job->acted = true;
-    if (w->call.len || rule_calls_pending(&job->calls))
-        rule_calls_add(&job->calls, w);
+    job->has_output = true;
+    if (output->call.len || rule_calls_has_pending(&job->calls))
+        rule_calls_add(&job->calls, output);
     else
-        rule_out_add(job->out, w);
+        rule_out_add(job->out, output);
 }
 
 /* A command becomes a message for the privileged service BUS_RULE_DO_HELPER. */

@@ -29,7 +29,7 @@ static bool record_id(struct reading *r, const struct nats_frame *f, const struc
 static int read_batch(struct bus_link *b, struct bus_tap *tap, struct reading *r, uint64_t token,
                       bool *more)
 {
-    size_t wanted = tap->left < BATCH ? tap->left : BATCH;
+    size_t wanted = tap->pending < BATCH ? tap->pending : BATCH;
     struct nats_delivery d;
     struct nats_frame f;
     uint64_t reply_token;
@@ -37,11 +37,11 @@ static int read_batch(struct bus_link *b, struct bus_tap *tap, struct reading *r
     bus_reset_deadline(b);
     bus_tap_pull(tap, b->nats, wanted, /* waits_ms= */ 0, token);
     for (size_t n = 0; n < wanted;) {
-        int failed = nats_next(b->nats, &f, b->until_us);
+        int failed = nats_next(b->nats, &f, b->deadline_us);
 
         if (failed)
-            return bus_failed(b, failed);
-        if (nats_token(b->nats, &f, &reply_token) && reply_token == token) {
+            return bus_report_error(b, failed);
+        if (nats_parse_token(b->nats, &f, &reply_token) && reply_token == token) {
             *more = false; /* Some messages were deleted meanwhile. */
             return KITH_DONE;
         }
@@ -50,7 +50,7 @@ static int read_batch(struct bus_link *b, struct bus_tap *tap, struct reading *r
         *more &= record_id(r, &f, &d);
         n++;
     }
-    tap->left -= wanted;
+    tap->pending -= wanted;
     return KITH_DONE;
 }
 
@@ -60,33 +60,33 @@ static int read_stream(struct bus_link *b, const char *stream, json_t *ids, int6
     struct bus_tap tap;
     uint64_t token = UINT64_C(1) << 41; /* Above the tokens of ordinary requests. */
     bool more = true;
-    int status = bus_tap_open(b, &tap, stream, ">", (struct bus_from){.at_ms = from_ms});
+    int status = bus_tap_open(b, &tap, stream, ">", (struct bus_start_position){.at_ms = from_ms});
 
-    while (status == KITH_DONE && tap.left && more)
+    while (status == KITH_DONE && tap.pending && more)
         status = read_batch(b, &tap, &r, ++token, &more);
     return status;
 }
 
-bool rule_is_duplicate(struct rule_out *out, const struct rule_output *w)
+bool rule_is_duplicate(struct rule_out *out, const struct rule_output *output)
 {
-    const struct bus_outgoing *l = &w->message;
+    const struct bus_outgoing *msg = &output->message;
     struct bus_refusal refusal;
 
-    if (!w->checkpoint_ms)
+    if (!output->checkpoint_ms)
         return false;
     if (!out->seen)
         out->seen = json_object();
     json_t *found =
         bus_api_try(out->b, "STREAM.NAMES",
-                    json_pack("{s:s%}", "subject", l->subject.data, l->subject.len), &refusal);
+                    json_pack("{s:s%}", "subject", msg->subject.data, msg->subject.len), &refusal);
     const char *stream = json_string_value(json_array_get(json_object_get(found, "streams"), 0));
-    const char *mark =
-        arena_printf(&out->mem, "%s %lld", stream ? stream : "", (long long)w->checkpoint_ms);
+    const char *scan_key =
+        arena_printf(&out->mem, "%s %lld", stream ? stream : "", (long long)output->checkpoint_ms);
 
-    if (stream && !json_object_get(out->seen, mark)) {
-        json_object_set_new(out->seen, mark, json_true());
-        out->failed |= read_stream(out->b, stream, out->seen, w->checkpoint_ms) != KITH_DONE;
+    if (stream && !json_object_get(out->seen, scan_key)) {
+        json_object_set_new(out->seen, scan_key, json_true());
+        out->failed |= read_stream(out->b, stream, out->seen, output->checkpoint_ms) != KITH_DONE;
     }
     json_decref(found);
-    return json_object_get(out->seen, l->id) != NULL;
+    return json_object_get(out->seen, msg->id) != NULL;
 }

@@ -19,12 +19,12 @@
 #define PULL_WAIT_MS     3000 /* A lost consumer is detected when its pull expires. */
 #define PULL_WAIT_MIN_MS 500
 /* Under continuous load, input is assumed to stay unread for at most this long. */
-#define BUSY_US       (20 * KITH_SEC)
-#define LOAD_RETRY_US (10 * KITH_SEC) /* For a rule whose state cannot be loaded. */
-#define SAVE_US       KITH_SEC
-#define SAVE_SHARE    20 /* A rule spends at most 1/20 of the time on checkpoints. */
+#define READ_LAG_MAX_US  (20 * KITH_SEC)
+#define LOAD_RETRY_US    (10 * KITH_SEC) /* For a rule whose state cannot be loaded. */
+#define SAVE_INTERVAL_US KITH_SEC
+#define SAVE_SHARE       20 /* A rule spends at most 1/20 of the time on checkpoints. */
 
-struct serving {
+struct rule_service {
     struct rule_input in;
     struct bus_link out_link;
     struct rule_source files;
@@ -36,7 +36,7 @@ static volatile sig_atomic_t stopping;
 
 /* ---- starting and stopping rules ---- */
 
-static void end_job(struct serving *s, const char *name)
+static void end_job(struct rule_service *s, const char *name)
 {
     struct rule_job **at = &s->jobs, *job;
 
@@ -53,7 +53,7 @@ static void end_job(struct serving *s, const char *name)
     mem_free(job);
 }
 
-static void open_job(struct serving *s, struct rule_job *job)
+static void open_job(struct rule_service *s, struct rule_job *job)
 {
     /* By default, a keyed state is built from all messages. */
     int64_t from_ms = job->since_ms || job->rule.mode == RULE_STATE ? job->since_ms : job->file_ms;
@@ -64,14 +64,14 @@ static void open_job(struct serving *s, struct rule_job *job)
     for (uint32_t i = 0; i < job->spec->from_n; i++)
         job->sources[i] = (struct rule_source){.subject = arena_str(&job->mem, job->spec->from[i]),
                                                .from_ms = from_ms,
-                                               .known_ms = clock_wall_us() / KITH_MS};
+                                               .last_contact_ms = clock_wall_us() / KITH_MS};
     bus_reset_deadline(&s->out_link);
     job->sources_n = rule_job_load(&s->out_link, job) ? 0 : job->spec->from_n;
     job->retry_us = clock_now_us() + LOAD_RETRY_US;
     kith_progress(job->sources_n ? "%s: runs" : "%s: does not run yet", job->name);
 }
 
-static void begin_job(struct serving *s, const char *name, const struct nats_frame *f,
+static void begin_job(struct rule_service *s, const char *name, const struct nats_frame *f,
                       const struct nats_delivery *d)
 {
     struct rule_job *job = mem_alloc(sizeof(*job));
@@ -89,7 +89,7 @@ static void begin_job(struct serving *s, const char *name, const struct nats_fra
     job->since_ms = (int64_t)since;
     spec_errors_init(&errors, job->name, text, &job->mem);
     if (rule_file_read(&specs, &n, text, &job->mem, &errors) || n != 1 ||
-        rule_prepare(&job->rule, &specs->text, &job->mem, &error)) {
+        rule_compile(&job->rule, &specs->text, &job->mem, &error)) {
         kith_progress("%s: its file has errors, or is for a newer version: it does not run", name);
         arena_deinit(&job->mem);
         mem_free(job);
@@ -102,7 +102,7 @@ static void begin_job(struct serving *s, const char *name, const struct nats_fra
     open_job(s, job);
 }
 
-static void on_rule_file(struct serving *s, const struct nats_frame *f,
+static void on_rule_file(struct rule_service *s, const struct nats_frame *f,
                          const struct nats_delivery *d)
 {
     size_t before = strlen("$KV." BUS_RULES ".");
@@ -123,7 +123,7 @@ static void on_rule_file(struct serving *s, const struct nats_frame *f,
 
 /* Event time advances only once a source is known to be idle, which an expired pull shows. So pulls should expire
  * within idle_ms. */
-static int64_t waits_ms_of(const struct rule_job *job)
+static int64_t pull_wait_ms(const struct rule_job *job)
 {
     int64_t half = job->rule.text.idle_ms / 2;
 
@@ -133,12 +133,12 @@ static int64_t waits_ms_of(const struct rule_job *job)
 }
 
 /* Returns the time up to which all sources are known to be read. */
-static int64_t known_ms_of(const struct rule_job *job)
+static int64_t read_up_to_ms(const struct rule_job *job)
 {
     int64_t ret = INT64_MAX;
 
     for (uint32_t i = 0; i < job->sources_n; i++)
-        ret = job->sources[i].known_ms < ret ? job->sources[i].known_ms : ret;
+        ret = job->sources[i].last_contact_ms < ret ? job->sources[i].last_contact_ms : ret;
     return ret;
 }
 
@@ -168,8 +168,8 @@ static void run_message(struct rule_job *job, uint32_t i, const struct nats_fram
     if (is_draining(job) || rule_position_covers(source->position, d))
         return;
     count_hops(job, nats_frame_lines(f->headers));
-    job->replaying = rule_position_covers(source->acted, d);
-    rule_run_feed(job->run, &m, known_ms_of(job));
+    job->replaying = rule_position_covers(source->published, d);
+    rule_run_feed(job->run, &m, read_up_to_ms(job));
     job->replaying = false;
     source->position = (struct rule_position){d->seq, d->at_ms};
     job->changed = true;
@@ -190,7 +190,7 @@ static bool dispatch_to_job(struct rule_job *job, const struct nats_frame *f, ui
     return token && rule_calls_on_response(&job->calls, token, f);
 }
 
-static void dispatch_frame(struct serving *s, const struct nats_frame *f)
+static void dispatch_frame(struct rule_service *s, const struct nats_frame *f)
 {
     struct nats_delivery d;
     uint64_t token;
@@ -201,7 +201,7 @@ static void dispatch_frame(struct serving *s, const struct nats_frame *f)
             job = job->next;
         return;
     }
-    if (!nats_token(s->in.link.nats, f, &token))
+    if (!nats_parse_token(s->in.link.nats, f, &token))
         token = 0;
     if (token && rule_source_on_status(&s->files, token, f))
         return;
@@ -218,56 +218,56 @@ static void dispatch_frame(struct serving *s, const struct nats_frame *f)
 
 static kith_time save_due_us(const struct rule_job *job)
 {
-    kith_time pause_us = job->saving_us * SAVE_SHARE;
+    kith_time pause_us = job->save_duration_us * SAVE_SHARE;
 
-    if (!job->changed || rule_calls_pending(&job->calls))
+    if (!job->changed || rule_calls_has_pending(&job->calls))
         return KITH_NEVER;
-    return job->saved_us + (pause_us > SAVE_US ? pause_us : SAVE_US);
+    return job->last_save_us + (pause_us > SAVE_INTERVAL_US ? pause_us : SAVE_INTERVAL_US);
 }
 
 static void tick_job(struct rule_job *job)
 {
-    int64_t known_ms = known_ms_of(job);
+    int64_t known_ms = read_up_to_ms(job);
 
-    if (rule_run_due(job->run, known_ms) <= known_ms + 1) {
+    if (rule_run_deadline(job->run, known_ms) <= known_ms + 1) {
         rule_run_tick(job->run, known_ms + 1);
         job->changed = true;
     }
 }
 
 /* A rule with calls pulls only as many messages as it can have in flight, so that little is unsaved while it waits. */
-static kith_time pull_sources(struct serving *s, struct rule_job *job)
+static kith_time pull_sources(struct rule_service *s, struct rule_job *job)
 {
     size_t batch = job->rule.text.call.len ? BUS_BATCH_MAX : BATCH;
     kith_time next_us = KITH_NEVER;
 
     for (uint32_t i = 0; i < job->sources_n; i++)
         next_us = kith_time_min(next_us, rule_source_pull(&job->sources[i], &s->in, &s->out_link,
-                                                          batch, waits_ms_of(job)));
+                                                          batch, pull_wait_ms(job)));
     return next_us;
 }
 
 /* Saves the metrics once a second while calls are pending. Faster calls cause no write. */
-static void save_metrics_if_due(struct serving *s, struct rule_job *job)
+static void save_metrics_if_due(struct rule_service *s, struct rule_job *job)
 {
-    bool due = job->metrics_us && clock_now_us() >= job->metrics_us;
+    bool due = job->next_metrics_us && clock_now_us() >= job->next_metrics_us;
 
-    if (due || !job->metrics_us)
-        job->metrics_us = clock_now_us() + SAVE_US;
+    if (due || !job->next_metrics_us)
+        job->next_metrics_us = clock_now_us() + SAVE_INTERVAL_US;
     if (due)
         rule_job_save_metrics(&s->out_link, job);
 }
 
 /* Lowers *next_us to the job's next deadline. */
-static int advance_job(struct serving *s, struct rule_job *job, kith_time *next_us)
+static int advance_job(struct rule_service *s, struct rule_job *job, kith_time *next_us)
 {
     if (!job->sources_n && clock_now_us() >= job->retry_us)
         open_job(s, job);
     if (!job->sources_n)
         return KITH_DONE;
     *next_us = kith_time_min(*next_us, rule_calls_advance(&job->calls, &s->out, &s->in));
-    if (!rule_calls_pending(&job->calls) && !is_draining(job)) {
-        job->metrics_us = 0;
+    if (!rule_calls_has_pending(&job->calls) && !is_draining(job)) {
+        job->next_metrics_us = 0;
         *next_us = kith_time_min(*next_us, pull_sources(s, job));
         tick_job(job);
         *next_us = kith_time_min(*next_us, rule_calls_advance(&job->calls, &s->out, &s->in));
@@ -276,13 +276,13 @@ static int advance_job(struct serving *s, struct rule_job *job, kith_time *next_
     if (s->out.failed || (clock_now_us() >= save_due_us(job) && rule_job_save(&s->out_link, job)))
         return KITH_FAILED;
     *next_us = kith_time_min(*next_us, save_due_us(job));
-    if (rule_calls_pending(&job->calls))
+    if (rule_calls_has_pending(&job->calls))
         save_metrics_if_due(s, job);
     return KITH_DONE;
 }
 
 /* Sets *ret_us to the next deadline. */
-static int advance_all(struct serving *s, kith_time *ret_us)
+static int advance_all(struct rule_service *s, kith_time *ret_us)
 {
     int status = KITH_DONE;
 
@@ -299,17 +299,17 @@ static void on_sigterm(int signal)
     stopping = 1;
 }
 
-static bool has_pending_calls(const struct serving *s)
+static bool has_pending_calls(const struct rule_service *s)
 {
     for (const struct rule_job *job = s->jobs; job; job = job->next) {
-        if (rule_calls_pending(&job->calls))
+        if (rule_calls_has_pending(&job->calls))
             return true;
     }
     return false;
 }
 
 /* Checkpoints all rules, so that no message is processed twice after a planned stop of any length. */
-static int save_all(struct serving *s)
+static int save_all(struct rule_service *s)
 {
     rule_out_flush(&s->out);
     int status = s->out.failed ? KITH_FAILED : KITH_DONE;
@@ -321,7 +321,7 @@ static int save_all(struct serving *s)
     return status;
 }
 
-static int run_loop(struct serving *s)
+static int run_loop(struct rule_service *s)
 {
     struct nats *in = s->in.link.nats;
     kith_time next_us = 0;
@@ -335,7 +335,7 @@ static int run_loop(struct serving *s)
         if (r == NATS_TIMEOUT)
             r = nats_keepalive(in);
         if (r == NATS_LOST) {
-            bus_failed(&s->in.link, r);
+            bus_report_error(&s->in.link, r);
             save_all(s); /* Through another server, so that no work is repeated. */
             return KITH_FAILED;
         }
@@ -343,8 +343,8 @@ static int run_loop(struct serving *s)
             dispatch_frame(s, &f);
         if (r == 0 && n % BATCH)
             continue;
-        if (r == NATS_TIMEOUT || s->in.read_us < clock_now_us() - BUSY_US)
-            s->in.read_us = r == NATS_TIMEOUT ? clock_now_us() : clock_now_us() - BUSY_US;
+        if (r == NATS_TIMEOUT || s->in.read_us < clock_now_us() - READ_LAG_MAX_US)
+            s->in.read_us = r == NATS_TIMEOUT ? clock_now_us() : clock_now_us() - READ_LAG_MAX_US;
         if (advance_all(s, &next_us))
             return KITH_FAILED;
         if (r == NATS_TIMEOUT)
@@ -355,7 +355,7 @@ static int run_loop(struct serving *s)
 
 static int open_and_serve(struct connection *conn, unsigned attempt)
 {
-    static struct serving s; /* too large for the stack */
+    static struct rule_service s; /* too large for the stack */
 
     if (stopping)
         return KITH_DONE;
@@ -365,7 +365,7 @@ static int open_and_serve(struct connection *conn, unsigned attempt)
     s.out.b = &s.out_link;
     s.files.subject = "$KV." BUS_RULES ".*";
     if (status == KITH_DONE)
-        status = bus_rule_buckets(&s.out_link);
+        status = bus_rule_create_buckets(&s.out_link);
     if (status == KITH_DONE)
         status = bus_open_roaming(&s.in.link, conn, s.out_link.attempt);
     if (status == KITH_DONE)
@@ -383,5 +383,5 @@ static int open_and_serve(struct connection *conn, unsigned attempt)
 
 int bus_rule_serve(struct connection *conn)
 {
-    return bus_work_roaming(conn, open_and_serve);
+    return bus_run_with_failover(conn, open_and_serve);
 }

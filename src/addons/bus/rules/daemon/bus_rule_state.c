@@ -24,7 +24,7 @@ static size_t part_size(const struct bus_link *b)
     return limit > 2 * HEADER_RESERVE ? (size_t)limit - HEADER_RESERVE : HEADER_RESERVE;
 }
 
-static uint64_t number_in(const struct bus_stored *m, const char *name)
+static uint64_t header_number(const struct bus_stored *m, const char *name)
 {
     uint64_t n = 0;
 
@@ -38,7 +38,8 @@ static uint64_t number_in(const struct bus_stored *m, const char *name)
 static int read_parts(struct bus_link *b, const struct rule_job *job, const struct bus_stored *head,
                       struct buf *ret, struct arena *mem)
 {
-    uint64_t parts = number_in(head, "Rule-Parts"), parts_set = number_in(head, "Rule-Turn");
+    uint64_t parts = header_number(head, "Rule-Parts"),
+             parts_set = header_number(head, "Rule-Turn");
 
     buf_append(ret, head->payload.data, head->payload.len);
     for (uint64_t i = 1; i < parts; i++) {
@@ -72,17 +73,17 @@ static struct rule_position read_position(const struct bus_stored *m, const char
  * state. */
 static bool has_valid_positions(const struct bus_stored *m, const struct rule_job *job)
 {
-    return number_in(m, "Rule-Revision") >= job->revision ||
+    return header_number(m, "Rule-Revision") >= job->revision ||
            (!job->since_ms && job->rule.mode != RULE_STATE);
 }
 
 /* Returns the checkpoint's time if streams may have forgotten the ids of results since then; otherwise 0. */
 static int64_t old_checkpoint_ms(const struct bus_stored *head)
 {
-    struct value text = value_text(head->time), time = expr_time(&text);
+    struct value text = value_text(head->time), time = expr_to_time(&text);
     int64_t ms = 0;
 
-    return time.kind == VALUE_NUMBER && decimal_whole(&ms, time.number) &&
+    return time.kind == VALUE_NUMBER && decimal_to_int(&ms, time.number) &&
                    clock_wall_us() / KITH_MS - ms > DEDUP_SAFE_MS
                ? ms
                : 0;
@@ -95,7 +96,7 @@ static int load_state(struct bus_link *b, struct rule_job *job, const struct bus
     int status = read_parts(b, job, head, &state, mem);
 
     job->checkpoint_ms = old_checkpoint_ms(head);
-    job->failed = number_in(head, "Rule-Failed");
+    job->failed = header_number(head, "Rule-Failed");
     if (status == KITH_DONE &&
         rule_run_load(job->run, buf_bytes(&state), clock_wall_us() / KITH_MS))
         status = kith_failed(
@@ -109,27 +110,27 @@ static int load_state(struct bus_link *b, struct rule_job *job, const struct bus
 static int resume_from(struct bus_link *b, struct rule_job *job, const struct bus_stored *head,
                        const struct bus_stored *mark, struct arena *mem)
 {
-    bool lost = number_in(mark, "Rule-Saves") > number_in(head, "Rule-Saves");
+    bool lost = header_number(mark, "Rule-Saves") > header_number(head, "Rule-Saves");
     /* A keyed state can be rebuilt by replaying messages with results suppressed. Old windows are dropped, because
      * they would close twice. */
     const struct bus_stored *from = lost && job->rule.mode != RULE_STATE ? mark : head;
 
     job->state_seq = head->seq;
-    job->parts_set = number_in(head, "Rule-Turn");
-    job->saves = number_in(lost ? mark : head, "Rule-Saves");
+    job->parts_set = header_number(head, "Rule-Turn");
+    job->saves = header_number(lost ? mark : head, "Rule-Saves");
     for (uint32_t i = 0; i < job->spec->from_n; i++) {
         struct rule_source *source = &job->sources[i];
 
         if (has_valid_positions(from, job))
             source->position = read_position(from, source->subject);
         if (has_valid_positions(mark, job))
-            source->acted = read_position(mark, source->subject);
+            source->published = read_position(mark, source->subject);
     }
     if (lost)
         kith_progress("%s: the message bus has lost its latest state: it resumes after the last "
                       "message that it acted on, and its windows start again",
                       job->name);
-    return from == head && number_in(head, "Rule-Revision") == job->revision
+    return from == head && header_number(head, "Rule-Revision") == job->revision
                ? load_state(b, job, head, mem)
                : KITH_DONE;
 }
@@ -200,22 +201,22 @@ static int save_parts(struct bus_link *b, const struct rule_job *job, struct byt
         size_t len = state.len - i * size < size ? state.len - i * size : size;
         struct ulid fresh = connection_new_id();
         struct ulid_text id = ulid_text(&fresh);
-        struct bus_outgoing l = {
+        struct bus_outgoing msg = {
             .subject = bytes_str(arena_printf(mem, "$KV." BUS_RULE_STATE ".%s.%" PRIu64 ".%zu",
                                               job->name, job->parts_set, i)),
             .payload = bytes_of(state.data + i * size, len),
             .id = id.s};
 
         bus_reset_deadline(b);
-        status = bus_store(b, &l, 1);
+        status = bus_store(b, &msg, 1);
     }
     return status;
 }
 
 /* Returns the key's sequence number if it holds the write `id`; otherwise 0. Needed because the retry of a write
  * whose response was lost is refused. */
-static uint64_t seq_of_own(struct bus_link *b, const struct rule_job *job, const char *id,
-                           struct arena *mem)
+static uint64_t find_own_write(struct bus_link *b, const struct rule_job *job, const char *id,
+                               struct arena *mem)
 {
     struct bus_stored head = {0};
 
@@ -241,7 +242,7 @@ static int save_head(struct bus_link *b, struct rule_job *job, const char *heade
     json_t *ack = bus_publish(b, m, &refusal);
 
     job->state_seq = ack ? (uint64_t)json_integer_value(json_object_get(ack, "seq"))
-                         : seq_of_own(b, job, id.s, mem);
+                         : find_own_write(b, job, id.s, mem);
     json_decref(ack);
     if (job->state_seq)
         return KITH_DONE;
@@ -255,13 +256,13 @@ static int save_mark(struct bus_link *b, const char *key, const char *headers, s
 {
     struct ulid fresh = connection_new_id();
     struct ulid_text id = ulid_text(&fresh);
-    struct bus_outgoing l = {.subject =
-                                 bytes_str(arena_printf(mem, "$KV." BUS_RULE_MARKS ".%s", key)),
-                             .headers = bytes_str(headers),
-                             .id = id.s};
+    struct bus_outgoing msg = {.subject =
+                                   bytes_str(arena_printf(mem, "$KV." BUS_RULE_MARKS ".%s", key)),
+                               .headers = bytes_str(headers),
+                               .id = id.s};
 
     bus_reset_deadline(b);
-    return bus_store(b, &l, 1);
+    return bus_store(b, &msg, 1);
 }
 
 void rule_job_save_metrics(struct bus_link *b, struct rule_job *job)
@@ -269,12 +270,12 @@ void rule_job_save_metrics(struct bus_link *b, struct rule_job *job)
     uint64_t results = rule_run_counts(job->run).results;
     struct arena mem = {0};
 
-    if (job->shown_results == results && job->shown_waiting == job->calls.results)
+    if (job->reported_results == results && job->reported_waiting == job->calls.results)
         return;
     if (save_mark(b, arena_printf(&mem, "%s" BUS_RULE_METRICS, job->name), print_metrics(job, &mem),
                   &mem) == KITH_DONE) {
-        job->shown_results = results;
-        job->shown_waiting = job->calls.results;
+        job->reported_results = results;
+        job->reported_waiting = job->calls.results;
     }
     arena_deinit(&mem);
 }
@@ -296,11 +297,11 @@ int rule_job_save(struct bus_link *b, struct rule_job *job)
     if (status == KITH_DONE)
         status =
             save_head(b, job, headers, bytes_of(all.data, all.len < size ? all.len : size), &mem);
-    if (status == KITH_DONE && job->acted)
+    if (status == KITH_DONE && job->has_output)
         status = save_mark(b, job->name, print_positions(job, &mem), &mem);
-    job->changed = job->acted = false;
-    job->saved_us = clock_now_us();
-    job->saving_us = job->saved_us - began_us;
+    job->changed = job->has_output = false;
+    job->last_save_us = clock_now_us();
+    job->save_duration_us = job->last_save_us - began_us;
     buf_deinit(&state);
     arena_deinit(&mem);
     return status;

@@ -10,7 +10,7 @@
 
 /* ---- consumers ---- */
 
-static json_t *deliver_policy(struct bus_from from)
+static json_t *deliver_policy(struct bus_start_position from)
 {
     if (from.seq)
         return json_pack("{s:s, s:I}", "deliver_policy", "by_start_sequence", "opt_start_seq",
@@ -24,7 +24,7 @@ static json_t *deliver_policy(struct bus_from from)
 }
 
 int bus_tap_open(struct bus_link *b, struct bus_tap *ret, const char *stream, const char *subject,
-                 struct bus_from from)
+                 struct bus_start_position from)
 {
     json_t *config = deliver_policy(from);
     char what[120];
@@ -34,13 +34,13 @@ int bus_tap_open(struct bus_link *b, struct bus_tap *ret, const char *stream, co
     json_object_update_new(config,
                            json_pack("{s:s, s:s, s:I}", "ack_policy", "none", "filter_subject",
                                      subject, "inactive_threshold", (json_int_t)INACTIVE_NS));
-    json_t *made =
+    json_t *created =
         bus_api_call(b, what, json_pack("{s:s, s:o}", "stream_name", stream, "config", config));
-    const char *name = json_string_value(json_object_get(made, "name"));
+    const char *name = json_string_value(json_object_get(created, "name"));
 
     snprintf(ret->consumer, sizeof(ret->consumer), "%s", name ? name : "");
-    ret->left = (uint64_t)json_integer_value(json_object_get(made, "num_pending"));
-    json_decref(made);
+    ret->pending = (uint64_t)json_integer_value(json_object_get(created, "num_pending"));
+    json_decref(created);
     return name ? KITH_DONE : KITH_FAILED;
 }
 
@@ -71,8 +71,8 @@ bool bus_tap_is_delivery(const struct bus_tap *t, const struct nats_frame *f,
 
 /* ---- streams ---- */
 
-int bus_rule_stream(struct bus_link *b, char *ret, size_t size, struct bytes subject,
-                    uint64_t *ret_last)
+int bus_rule_find_stream(struct bus_link *b, char *ret, size_t size, struct bytes subject,
+                         uint64_t *ret_last)
 {
     json_t *found =
         bus_api_call(b, "STREAM.NAMES", json_pack("{s:s%}", "subject", subject.data, subject.len));
@@ -172,7 +172,7 @@ int bus_rules_reader(void *ret, struct bytes text, struct arena *mem, struct spe
     return rule_file_read(&r->specs, &r->n, text, mem, errors);
 }
 
-int bus_rule_buckets(struct bus_link *b)
+int bus_rule_create_buckets(struct bus_link *b)
 {
     static const char *const names[] = {BUS_RULES, BUS_RULE_STATE, BUS_RULE_MARKS};
     int status = KITH_DONE;

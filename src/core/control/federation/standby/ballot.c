@@ -69,7 +69,7 @@ static void grant_vote(struct bridges *b, struct context *c, struct turn *t,
                             .lasts_ms = (uint32_t)(BALLOT_VOTE_TTL / KITH_MS)};
 
     placement_key_put(&key, vote, &slot);
-    claiming_lease(b->store, c, t, buf_bytes(&key), &row);
+    claiming_request_lease(b->store, c, t, buf_bytes(&key), &row);
     buf_deinit(&key);
 }
 
@@ -100,14 +100,14 @@ static void relay_to_member(struct context *c, struct turn *t, const struct ulid
 static void request_vote(struct bridges *b, struct context *c, struct turn *t, struct bytes bridge,
                          const struct bridge_vote *request)
 {
-    const struct bridge_link *up = bridge_links_up(b->links, bridge);
+    const struct bridge_link *up = bridge_links_find_up(b->links, bridge);
     struct buf out = {0};
     struct ulid carrier;
 
     bridge_vote_encode(&out, request);
     if (up)
         bridge_link_send(t, up, WIRE_BRIDGE_VOTE, &out);
-    else if (bridge_state_carrier(t, c->catalog.members, bridge, &c->self, &carrier))
+    else if (bridge_state_find_connected(t, c->catalog.members, bridge, &c->self, &carrier))
         relay_to_member(c, t, &carrier,
                         &(struct pass_vote){.bridge = bridge, .payload = buf_bytes(&out)});
     buf_deinit(&out);
@@ -153,21 +153,21 @@ static void record_response(struct bridges *b, struct turn *t, const struct ulid
         if (!bridge_rows_find(t, realm.row.bridge, &bridge, &mem))
             continue;
         struct ulid vote = derive_vote_id(t, realm.name, &bridge.row.cluster);
-        struct ballots *v =
-            ulid_equal(&vote, &msg->vote) ? realms_ballot(&b->realms, realm.name) : NULL;
+        struct ballots *votes =
+            ulid_equal(&vote, &msg->vote) ? realms_ensure_ballots(&b->realms, realm.name) : NULL;
 
-        if (!v)
+        if (!votes)
             continue;
         enum ballot_voter i = ulid_equal(voter, &bridge.row.cluster) ? BALLOT_OTHER : BALLOT_THIRD;
         bool own = ulid_equal(&msg->cluster, &t->post->cluster);
 
-        v->voters[i].responded_us = t->boot_us;
+        votes->voters[i].responded_us = t->boot_us;
         if (own && ulid_equal(&msg->node, self)) {
-            v->voters[i].granted_us = msg->asked_us;
-            v->voters[i].epoch = msg->epoch;
+            votes->voters[i].granted_us = msg->asked_us;
+            votes->voters[i].epoch = msg->epoch;
         }
-        if (!own && msg->epoch > v->highest_epoch)
-            v->highest_epoch = msg->epoch;
+        if (!own && msg->epoch > votes->highest_epoch)
+            votes->highest_epoch = msg->epoch;
         b->dirty = true;
     }
     arena_deinit(&mem);
@@ -200,7 +200,8 @@ void ballot_on_relayed(struct bridges *b, struct context *c, struct turn *t, str
         arena_deinit(&mem);
         return;
     }
-    const struct bridge_link *up = msg.bridge.len ? bridge_links_up(b->links, msg.bridge) : NULL;
+    const struct bridge_link *up =
+        msg.bridge.len ? bridge_links_find_up(b->links, msg.bridge) : NULL;
 
     buf_append(&out, msg.payload.data, msg.payload.len);
     if (up)
@@ -213,8 +214,8 @@ void ballot_on_relayed(struct bridges *b, struct context *c, struct turn *t, str
 
 /* ---- election ---- */
 
-struct election { /* the arguments of one ballot_settle() */
-    struct ballots *v;
+struct election { /* the arguments of one ballot_reconcile() */
+    struct ballots *votes;
     struct bridges *b;
     struct context *c;
     struct turn *t;
@@ -222,182 +223,188 @@ struct election { /* the arguments of one ballot_settle() */
     struct ulid vote, other; /* ids of the vote and of the realm's other cluster */
 };
 
-static struct bridge_vote make_request(const struct election *p, uint64_t epoch)
+static struct bridge_vote make_request(const struct election *el, uint64_t epoch)
 {
     return (struct bridge_vote){
-        .vote = p->vote, .epoch = epoch, .node = p->c->self, .asked_us = p->v->round_us};
+        .vote = el->vote, .epoch = epoch, .node = el->c->self, .asked_us = el->votes->round_us};
 }
 
 /* Returns whether the requests must be sent now, and records the send. Starts a new round every BALLOT_RENEW. */
-static bool begin_send_if_due(const struct election *p)
+static bool begin_send_if_due(const struct election *el)
 {
-    struct ballots *v = p->v;
+    struct ballots *votes = el->votes;
 
-    if (!v->round_us || p->t->boot_us >= v->round_us + BALLOT_RENEW) {
-        v->round_us = v->asked_us = p->t->boot_us;
+    if (!votes->round_us || el->t->boot_us >= votes->round_us + BALLOT_RENEW) {
+        votes->round_us = votes->asked_us = el->t->boot_us;
         return true;
     }
-    if (p->t->boot_us < v->asked_us + BALLOT_RETRY)
+    if (el->t->boot_us < votes->asked_us + BALLOT_RETRY)
         return false;
-    v->asked_us = p->t->boot_us;
+    votes->asked_us = el->t->boot_us;
     return true;
 }
 
-static void record_own_vote(const struct election *p, const struct bridge_vote *request)
+static void record_own_vote(const struct election *el, const struct bridge_vote *request)
 {
-    if (is_granted(find_vote_lease(p->c, &p->vote), &p->t->post->cluster, request)) {
-        p->v->voters[BALLOT_SELF].granted_us = request->asked_us;
-        p->v->voters[BALLOT_SELF].epoch = request->epoch;
+    if (is_granted(find_vote_lease(el->c, &el->vote), &el->t->post->cluster, request)) {
+        el->votes->voters[BALLOT_SELF].granted_us = request->asked_us;
+        el->votes->voters[BALLOT_SELF].epoch = request->epoch;
     }
 }
 
 /* Until when this cluster holds two of the three votes; 0 if it never got two. */
-static kith_time majority_until_us(const struct ballots *v)
+static kith_time majority_until_us(const struct ballots *votes)
 {
-    kith_time a = v->voters[0].granted_us, b = v->voters[1].granted_us, c = v->voters[2].granted_us;
-    kith_time least = kith_time_min(a, kith_time_min(b, c));
-    kith_time most = a > b ? (a > c ? a : c) : b > c ? b : c, second = a + b + c - least - most;
+    kith_time a = votes->voters[0].granted_us, b = votes->voters[1].granted_us,
+              c = votes->voters[2].granted_us;
+    kith_time oldest = kith_time_min(a, kith_time_min(b, c));
+    kith_time newest = a > b   ? (a > c ? a : c)
+                       : b > c ? b
+                               : c,
+              second = a + b + c - oldest - newest;
 
     return second ? second + BALLOT_TERM : 0;
 }
 
 /* Probes both other clusters, and arms the realm when both have responded recently. */
-static kith_time try_arm_realm(const struct election *p)
+static kith_time try_arm_realm(const struct election *el)
 {
-    struct bridge_vote request = make_request(p, p->realm->row.epoch);
-    struct ballots *v = p->v;
+    struct bridge_vote request = make_request(el, el->realm->row.epoch);
+    struct ballots *votes = el->votes;
     bool both = true;
 
     request.tests = true;
-    for (enum ballot_voter i = BALLOT_OTHER; i < BALLOTS; i++)
-        both = both && v->voters[i].responded_us &&
-               p->t->boot_us < v->voters[i].responded_us + BALLOT_RENEW;
+    for (enum ballot_voter i = BALLOT_OTHER; i < BALLOT_VOTERS; i++)
+        both = both && votes->voters[i].responded_us &&
+               el->t->boot_us < votes->voters[i].responded_us + BALLOT_RENEW;
     if (both) {
-        p->realm->row.armed = true;
-        v->round_us = 0;
-        v->until_us = p->t->boot_us + BALLOT_TERM;
-        effect_log(p->t->out, LOG_INFO_,
+        el->realm->row.armed = true;
+        votes->round_us = 0;
+        votes->active_until_us = el->t->boot_us + BALLOT_TERM;
+        effect_log(el->t->out, LOG_INFO_,
                    "realm " BYTES_FMT ": three clusters vote on which one is active",
-                   BYTES_ARG(p->realm->name));
-        return p->t->now_us;
+                   BYTES_ARG(el->realm->name));
+        return el->t->now_us;
     }
-    if (begin_send_if_due(p)) {
-        request_vote(p->b, p->c, p->t, p->realm->row.bridge, &request);
-        request_vote(p->b, p->c, p->t, p->realm->row.third, &request);
+    if (begin_send_if_due(el)) {
+        request_vote(el->b, el->c, el->t, el->realm->row.bridge, &request);
+        request_vote(el->b, el->c, el->t, el->realm->row.third, &request);
     }
-    return p->t->now_us + BALLOT_RETRY;
+    return el->t->now_us + BALLOT_RETRY;
 }
 
-static void update_lapsed(const struct election *p)
+static void update_lapsed(const struct election *el)
 {
-    bool lapsed = p->t->boot_us >= p->v->until_us;
+    bool lapsed = el->t->boot_us >= el->votes->active_until_us;
 
-    if (lapsed != p->realm->row.lapsed)
-        effect_log(p->t->out, lapsed ? LOG_WARN_ : LOG_INFO_, "realm " BYTES_FMT ": %s",
-                   BYTES_ARG(p->realm->name),
+    if (lapsed != el->realm->row.lapsed)
+        effect_log(el->t->out, lapsed ? LOG_WARN_ : LOG_INFO_, "realm " BYTES_FMT ": %s",
+                   BYTES_ARG(el->realm->name),
                    lapsed ? "stopped, since neither of the other clusters votes for this one"
                           : "this cluster has a majority of the votes");
-    p->realm->row.lapsed = lapsed;
+    el->realm->row.lapsed = lapsed;
 }
 
 /* In the active cluster: renews the votes, and marks the realm as lapsed without a majority. In the row, `waits`
  * means that a takeover is still fetching rows, and `yields` that a handover is in progress. */
-static kith_time renew_votes(const struct election *p, bool handed_over)
+static kith_time renew_votes(const struct election *el, bool handed_over)
 {
-    struct realm_row *r = &p->realm->row;
-    struct ballots *v = p->v;
+    struct realm_row *r = &el->realm->row;
+    struct ballots *votes = el->votes;
 
-    if (!v->until_us)
-        v->until_us = p->t->boot_us + (r->waits ? 0 : BALLOT_GRACE);
-    if (v->highest_epoch >= r->epoch && p->t->boot_us < v->until_us && !r->yields && !r->waits)
-        r->epoch = v->highest_epoch + 1; /* overtake the epoch of a candidate that lost */
-    bool due = begin_send_if_due(p);
-    struct bridge_vote request = make_request(p, r->epoch);
-    const struct observed_lease *own = find_vote_lease(p->c, &p->vote);
+    if (!votes->active_until_us)
+        votes->active_until_us = el->t->boot_us + (r->waits ? 0 : BALLOT_GRACE);
+    if (votes->highest_epoch >= r->epoch && el->t->boot_us < votes->active_until_us && !r->yields &&
+        !r->waits)
+        r->epoch = votes->highest_epoch + 1; /* overtake the epoch of a candidate that lost */
+    bool due = begin_send_if_due(el);
+    struct bridge_vote request = make_request(el, r->epoch);
+    const struct observed_lease *own = find_vote_lease(el->c, &el->vote);
 
     if (due) {
-        if (!is_granted(own, &p->t->post->cluster, &request) &&
-            (handed_over || may_grant(own, p->t, &p->t->post->cluster, request.epoch)))
-            grant_vote(p->b, p->c, p->t, &p->vote, &p->t->post->cluster, &request);
-        request_vote(p->b, p->c, p->t, r->bridge, &request);
-        request_vote(p->b, p->c, p->t, r->third, &request);
+        if (!is_granted(own, &el->t->post->cluster, &request) &&
+            (handed_over || may_grant(own, el->t, &el->t->post->cluster, request.epoch)))
+            grant_vote(el->b, el->c, el->t, &el->vote, &el->t->post->cluster, &request);
+        request_vote(el->b, el->c, el->t, r->bridge, &request);
+        request_vote(el->b, el->c, el->t, r->third, &request);
     }
-    record_own_vote(p, &request);
-    if (majority_until_us(v) > v->until_us)
-        v->until_us = majority_until_us(v);
-    update_lapsed(p);
-    kith_time left_us = v->until_us - p->t->boot_us;
+    record_own_vote(el, &request);
+    if (majority_until_us(votes) > votes->active_until_us)
+        votes->active_until_us = majority_until_us(votes);
+    update_lapsed(el);
+    kith_time left_us = votes->active_until_us - el->t->boot_us;
 
-    return p->t->now_us + (left_us > 0 ? kith_time_min(left_us, BALLOT_RETRY) : BALLOT_RETRY);
+    return el->t->now_us + (left_us > 0 ? kith_time_min(left_us, BALLOT_RETRY) : BALLOT_RETRY);
 }
 
 /* In the standby: becomes a candidate once the lease of its own vote has expired, which means that the holder is
  * down or partitioned. The copy must have been complete once (`whole`), with nothing withheld (`kept`). */
-static kith_time run_as_candidate(const struct election *p)
+static kith_time run_as_candidate(const struct election *el)
 {
-    const struct observed_lease *own = find_vote_lease(p->c, &p->vote);
-    struct realm_row *r = &p->realm->row;
-    struct ballots *v = p->v;
+    const struct observed_lease *own = find_vote_lease(el->c, &el->vote);
+    struct realm_row *r = &el->realm->row;
+    struct ballots *votes = el->votes;
 
-    if (own && ulid_equal(&own->row.node, &p->t->post->cluster) && r->epoch > own->row.fence) {
+    if (own && ulid_equal(&own->row.node, &el->t->post->cluster) && r->epoch > own->row.fence) {
         /* After a planned handover, transfer this cluster's vote to the new active cluster. */
-        grant_vote(p->b, p->c, p->t, &p->vote, &p->other,
-                   &(struct bridge_vote){.epoch = r->epoch, .asked_us = p->t->boot_us});
-        return p->t->now_us + BALLOT_RETRY;
+        grant_vote(el->b, el->c, el->t, &el->vote, &el->other,
+                   &(struct bridge_vote){.epoch = r->epoch, .asked_us = el->t->boot_us});
+        return el->t->now_us + BALLOT_RETRY;
     }
-    if (!own || !r->whole || r->kept || !is_free(own, p->t)) {
-        v->round_us = 0;
-        return own ? kith_time_min(lease_expiry_us(own), p->t->now_us + BALLOT_RENEW) : KITH_NEVER;
+    if (!own || !r->whole || r->kept || !is_free(own, el->t)) {
+        votes->round_us = 0;
+        return own ? kith_time_min(lease_expiry_us(own), el->t->now_us + BALLOT_RENEW) : KITH_NEVER;
     }
     uint64_t epoch = r->epoch > own->row.fence ? r->epoch : own->row.fence;
 
-    epoch = (epoch > v->highest_epoch ? epoch : v->highest_epoch) + 1;
-    bool due = begin_send_if_due(p);
-    struct bridge_vote request = make_request(p, epoch);
+    epoch = (epoch > votes->highest_epoch ? epoch : votes->highest_epoch) + 1;
+    bool due = begin_send_if_due(el);
+    struct bridge_vote request = make_request(el, epoch);
 
     if (due)
-        request_vote(p->b, p->c, p->t, r->third, &request);
-    if (v->voters[BALLOT_THIRD].granted_us == v->round_us &&
-        v->voters[BALLOT_THIRD].epoch == epoch && due)
-        grant_vote(p->b, p->c, p->t, &p->vote, &p->t->post->cluster, &request);
-    return p->t->now_us + BALLOT_RETRY;
+        request_vote(el->b, el->c, el->t, r->third, &request);
+    if (votes->voters[BALLOT_THIRD].granted_us == votes->round_us &&
+        votes->voters[BALLOT_THIRD].epoch == epoch && due)
+        grant_vote(el->b, el->c, el->t, &el->vote, &el->t->post->cluster, &request);
+    return el->t->now_us + BALLOT_RETRY;
 }
 
 /* A candidate wins with the third cluster's vote and its own, for the same round and epoch. */
-static bool has_won(const struct election *p)
+static bool has_won(const struct election *el)
 {
-    const struct observed_lease *own = find_vote_lease(p->c, &p->vote);
-    struct ballots *v = p->v;
+    const struct observed_lease *own = find_vote_lease(el->c, &el->vote);
+    struct ballots *votes = el->votes;
 
-    return own && v->round_us && ulid_equal(&own->row.node, &p->t->post->cluster) &&
-           ulid_equal(&own->row.instance, &p->c->self) && own->row.asked_us == v->round_us &&
-           own->row.fence > p->realm->row.epoch &&
-           v->voters[BALLOT_THIRD].granted_us == v->round_us &&
-           v->voters[BALLOT_THIRD].epoch == own->row.fence;
+    return own && votes->round_us && ulid_equal(&own->row.node, &el->t->post->cluster) &&
+           ulid_equal(&own->row.instance, &el->c->self) && own->row.asked_us == votes->round_us &&
+           own->row.fence > el->realm->row.epoch &&
+           votes->voters[BALLOT_THIRD].granted_us == votes->round_us &&
+           votes->voters[BALLOT_THIRD].epoch == own->row.fence;
 }
 
-kith_time ballot_settle(struct ballots *v, struct bridges *b, struct context *c, struct turn *t,
-                        struct realm *realm, const struct bridge *bridge, bool handed_over)
+kith_time ballot_reconcile(struct ballots *votes, struct bridges *b, struct context *c,
+                           struct turn *t, struct realm *realm, const struct bridge *bridge,
+                           bool handed_over)
 {
-    struct election p = {
-        .v = v, .b = b, .c = c, .t = t, .realm = realm, .other = bridge->row.cluster};
+    struct election el = {
+        .votes = votes, .b = b, .c = c, .t = t, .realm = realm, .other = bridge->row.cluster};
 
     if (!realm->row.third.len || !realm->row.epoch)
         return KITH_NEVER;
-    if (t->boot_us >= v->settled_us + BALLOT_GAP)
-        *v = (struct ballots){0};
-    v->settled_us = t->boot_us;
-    p.vote = derive_vote_id(t, realm->name, &bridge->row.cluster);
+    if (t->boot_us >= votes->reconciled_us + BALLOT_GAP)
+        *votes = (struct ballots){0};
+    votes->reconciled_us = t->boot_us;
+    el.vote = derive_vote_id(t, realm->name, &bridge->row.cluster);
     if (realm->row.active)
-        return realm->row.armed ? renew_votes(&p, handed_over) : try_arm_realm(&p);
+        return realm->row.armed ? renew_votes(&el, handed_over) : try_arm_realm(&el);
     if (!realm->row.armed)
         return KITH_NEVER;
-    if (!has_won(&p))
-        return run_as_candidate(&p);
-    realm_seize(&realm->row, t);
-    realm->row.epoch = find_vote_lease(c, &p.vote)->row.fence;
-    v->voters[BALLOT_SELF] = v->voters[BALLOT_THIRD];
-    v->until_us = v->round_us + BALLOT_TERM;
+    if (!has_won(&el))
+        return run_as_candidate(&el);
+    realm_force_active(&realm->row, t);
+    realm->row.epoch = find_vote_lease(c, &el.vote)->row.fence;
+    votes->voters[BALLOT_SELF] = votes->voters[BALLOT_THIRD];
+    votes->active_until_us = votes->round_us + BALLOT_TERM;
     effect_log(t->out, LOG_WARN_,
                "realm " BYTES_FMT ": " BYTES_FMT " is down or partitioned, this cluster takes over",
                BYTES_ARG(realm->name), BYTES_ARG(realm->row.bridge));

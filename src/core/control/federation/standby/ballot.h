@@ -33,26 +33,27 @@ struct bridges;
 struct context;
 struct key_store;
 
-enum ballot_voter { BALLOT_SELF, BALLOT_OTHER, BALLOT_THIRD, BALLOTS };
+enum ballot_voter { BALLOT_SELF, BALLOT_OTHER, BALLOT_THIRD, BALLOT_VOTERS };
 
-struct ballots {            /* valid when zeroed */
-    kith_time settled_us;   /* the last ballot_settle() */
-    kith_time until_us;     /* this cluster may be active until then; 0: not known yet */
-    kith_time round_us;     /* start of the current round of requests */
-    kith_time asked_us;     /* when the last request was sent */
-    uint64_t highest_epoch; /* of the votes that other clusters hold */
+struct ballots {               /* valid when zeroed */
+    kith_time reconciled_us;   /* the last ballot_reconcile() */
+    kith_time active_until_us; /* this cluster may be active until then; 0: not known yet */
+    kith_time round_us;        /* start of the current round of requests */
+    kith_time asked_us;        /* when the last request was sent */
+    uint64_t highest_epoch;    /* of the votes that other clusters hold */
     struct {
         kith_time responded_us; /* the voter's last response */
         kith_time granted_us;   /* round in which this gateway got the vote; 0: never */
         uint64_t epoch;
-    } voters[BALLOTS];
+    } voters[BALLOT_VOTERS];
 };
 
 /* Runs on the first (top-ranked connected) gateway. Updates `lapsed` (no majority) and `armed` in the realm's row,
  * and takes over if this cluster wins the vote. `handed_over`: the other cluster has reported that it is the standby
  * in this epoch. Returns when to call again. */
-kith_time ballot_settle(struct ballots *v, struct bridges *b, struct context *c, struct turn *t,
-                        struct realm *realm, const struct bridge *bridge, bool handed_over);
+kith_time ballot_reconcile(struct ballots *votes, struct bridges *b, struct context *c,
+                           struct turn *t, struct realm *realm, const struct bridge *bridge,
+                           bool handed_over);
 
 /* Handle bridge_vote (request) and bridge_vote_told (response) from another cluster. */
 void ballot_on_request(struct bridges *b, struct context *c, struct turn *t,

@@ -54,15 +54,15 @@ static void add_row(struct copies *s, const struct row *row)
         s->capacity = s->capacity ? 2 * s->capacity : 64;
         s->items = mem_grow(s->items, s->capacity, sizeof(*s->items));
     }
-    struct copied_row *one = &s->items[s->count++];
+    struct copied_row *copy = &s->items[s->count++];
 
-    *one = (struct copied_row){.table = row->table,
-                               .key = row->key,
-                               .value = row->value,
-                               .id = copied_row_id(row->table, row->key)};
-    one->hash = one->id ^ hash64(row->value);
-    s->part_digests[part_of(one->id)] ^= one->hash;
-    s->digest ^= one->hash;
+    *copy = (struct copied_row){.table = row->table,
+                                .key = row->key,
+                                .value = row->value,
+                                .id = copied_row_id(row->table, row->key)};
+    copy->hash = copy->id ^ hash64(row->value);
+    s->part_digests[part_of(copy->id)] ^= copy->hash;
+    s->digest ^= copy->hash;
 }
 
 static void add_rows(struct copies *s, const struct turn *t, enum table_id table,
@@ -122,56 +122,56 @@ struct realm_scan {
 
 /* Returns whether the item may be replicated, and otherwise records it as withheld. `rule` is the residency rule
  * that forbids replication, or empty. */
-static bool admit_item(const struct realm_scan *v, const char *kind, struct bytes name,
+static bool admit_item(const struct realm_scan *scan, const char *kind, struct bytes name,
                        struct bytes rule)
 {
     if (!rule.len)
         return true;
-    v->copies->withheld = true;
-    v->copies->withheld_digest += hash64_pair(name, rule);
-    if (v->audit)
+    scan->copies->withheld = true;
+    scan->copies->withheld_digest += hash64_pair(name, rule);
+    if (scan->audit)
         egress_audit_record(
-            v->context, v->turn, v->bridge,
+            scan->context, scan->turn, scan->bridge,
             (struct outflow_item){.kind = kind, .name = name, .rule = rule, .withheld = true});
     return false;
 }
 
-static void scan_realm(struct realm_scan *v, const struct realm_row *realm)
+static void scan_realm(struct realm_scan *scan, const struct realm_row *realm)
 {
-    const struct catalog *all = &v->context->catalog;
-    const struct state *state = v->turn->state;
+    const struct catalog *catalog = &scan->context->catalog;
+    const struct state *state = scan->turn->state;
     const struct bytes none = {0};
     struct arena mem = {0};
     struct service *s;
 
-    residency_read(v->turn, &v->rules, &mem);
-    SERVICES_FOREACH(s, all)
+    residency_read(scan->turn, &scan->rules, &mem);
+    SERVICES_FOREACH(s, catalog)
     {
-        if (s->known && realm_has_service(realm, s->row.name) && !service_is_alias(all, s) &&
-            admit_item(v, "service", s->row.name,
-                       may_leave_copy_rule(s->row.name, none, v->bridge, &v->rules)))
-            add_service(v->copies, v->turn, s);
+        if (s->known && realm_has_service(realm, s->row.name) && !service_is_alias(catalog, s) &&
+            admit_item(scan, "service", s->row.name,
+                       may_leave_find_copy_rule(s->row.name, none, scan->bridge, &scan->rules)))
+            add_service(scan->copies, scan->turn, s);
     }
     for (uint32_t i = 0; i < realm->keys_n; i++) {
         for (const struct row *row = state_first(state, TABLE_ID_KEY, realm->keys[i]); row;
              row = state_next(state, row, realm->keys[i])) {
-            if (admit_item(v, "key", row->key,
-                           may_leave_copy_rule(none, row->key, v->bridge, &v->rules)))
-                add_row(v->copies, row);
+            if (admit_item(scan, "key", row->key,
+                           may_leave_find_copy_rule(none, row->key, scan->bridge, &scan->rules)))
+                add_row(scan->copies, row);
         }
     }
     for (struct row row = {0}; realm->roles_n && state_walk(state, TABLE_ID_ROLE, &row);) {
         if (realm_has_role(realm, row.key))
-            add_row(v->copies, &row);
+            add_row(scan->copies, &row);
     }
     for (uint32_t i = 0; i < realm->queues_n; i++) /* queues are replicated by replication.h */
-        (void)admit_item(v, "queue", realm->queues[i],
-                         may_leave_messages_rule(realm->queues[i], v->bridge, &v->rules));
+        (void)admit_item(scan, "queue", realm->queues[i],
+                         may_leave_find_bus_rule(realm->queues[i], scan->bridge, &scan->rules));
     arena_deinit(&mem);
 }
 
-void copies_make(struct copies *ret, const struct context *c, const struct turn *t,
-                 const struct realm *realm, const struct bridge *bridge)
+void copies_collect(struct copies *ret, const struct context *c, const struct turn *t,
+                    const struct realm *realm, const struct bridge *bridge)
 {
     *ret = (struct copies){.items = ret->items, .capacity = ret->capacity};
     scan_realm(&(struct realm_scan){.copies = ret, .context = c, .turn = t, .bridge = bridge},
@@ -292,12 +292,12 @@ bool copies_diff(const struct copies *before, const struct copies *now,
                  struct bridge_copy_told *ret, struct arena *mem)
 {
     const struct copied_row **list = arena_array(mem, now->count, sizeof(*list));
-    bool differs[COPIES_PARTS] = {false}, gone = false;
+    bool differs[COPIES_PARTS] = {false}, any_deleted = false;
     uint32_t i = 0, n = 0;
 
     for (uint32_t k = 0; k < now->count; k++) {
         for (; i < before->count && before->items[i].id < now->items[k].id; i++)
-            gone = differs[part_of(before->items[i].id)] = true;
+            any_deleted = differs[part_of(before->items[i].id)] = true;
         bool same = i < before->count && before->items[i].id == now->items[k].id;
 
         if (!same || before->items[i].hash != now->items[k].hash)
@@ -305,11 +305,11 @@ bool copies_diff(const struct copies *before, const struct copies *now,
         i += same;
     }
     for (; i < before->count; i++)
-        gone = differs[part_of(before->items[i].id)] = true;
+        any_deleted = differs[part_of(before->items[i].id)] = true;
     write_items(ret, list, n, mem);
-    if (gone)
+    if (any_deleted)
         write_parts(now, differs, ret, mem);
-    return n || gone;
+    return n || any_deleted;
 }
 
 /* ---- receiving ---- */
@@ -357,11 +357,11 @@ static bool belongs_to_realm(const struct context *c, const struct realm *realm,
 static bool is_unreplicated_write(const struct turn *t, const struct realm *realm,
                                   enum table_id table, struct bytes key, struct bytes value)
 {
-    const struct row *held = state_get(t->state, table, key);
+    const struct row *local = state_get(t->state, table, key);
 
-    return realm->row.as_of_ms && held && !bytes_equal(held->value, value) &&
+    return realm->row.as_of_ms && local && !bytes_equal(local->value, value) &&
            (table == TABLE_ID_KEY || table == TABLE_ID_COUNT || table == TABLE_ID_SERVICE) &&
-           hlc_wall_us(held->version.minor) / KITH_MS > realm->row.as_of_ms;
+           hlc_wall_us(local->version.minor) / KITH_MS > realm->row.as_of_ms;
 }
 
 static void write_row(struct context *c, struct turn *t, const struct realm *realm,

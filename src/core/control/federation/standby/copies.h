@@ -16,8 +16,9 @@
 
 struct copied_row {
     enum table_id table;
-    struct bytes key, value; /* borrowed from the state; valid only in the turn of copies_make() */
-    uint64_t id, hash;       /* hash of (table, key); hash of (table, key, value) */
+    struct bytes key,
+        value;         /* borrowed from the state; valid only in the turn of copies_collect() */
+    uint64_t id, hash; /* hash of (table, key); hash of (table, key, value) */
 };
 
 struct copies {               /* valid and empty when zeroed */
@@ -34,8 +35,8 @@ uint64_t copied_row_id(enum table_id table, struct bytes key);
 void copies_deinit(struct copies *s);
 
 /* Replaces *ret with the realm's current rows. */
-void copies_make(struct copies *ret, const struct context *c, const struct turn *t,
-                 const struct realm *realm, const struct bridge *bridge);
+void copies_collect(struct copies *ret, const struct context *c, const struct turn *t,
+                    const struct realm *realm, const struct bridge *bridge);
 
 /* Records in the audit log which items residency rules withhold (egress_audit.h). */
 void copies_audit_withheld(const struct context *c, const struct turn *t, const struct realm *realm,

@@ -46,28 +46,28 @@ static uint32_t check_services(struct context *c, struct turn *t, const struct r
     struct arena mem = {0};
     struct service *s;
     uint32_t n = 0;
-    struct ulid *list = arena_array(&mem, c->catalog.known, sizeof(*list));
+    struct ulid *list = arena_array(&mem, c->catalog.known_n, sizeof(*list));
 
     *ret_healthy = true;
     SERVICES_FOREACH(s, &c->catalog)
     {
         if (!s->known || !realm_is_drill_service(&realm->row, s->row.name))
             continue;
-        *ret_healthy =
-            *ret_healthy && service_healthy(&c->catalog, s) >= service_wanted(&c->catalog, s);
+        *ret_healthy = *ret_healthy && service_count_healthy(&c->catalog, s) >=
+                                           service_wanted_count(&c->catalog, s);
         list[n++] = s->id;
     }
     for (uint32_t i = 0; i < n && ends; i++) {
-        const struct service *one = catalog_get(&c->catalog, &list[i]);
+        const struct service *service = catalog_get(&c->catalog, &list[i]);
 
-        if (one && one->row.desired != DESIRED_REMOVED)
-            remove_service(c, t, one, &mem);
+        if (service && service->row.desired != DESIRED_REMOVED)
+            remove_service(c, t, service, &mem);
     }
     arena_deinit(&mem);
     return n;
 }
 
-kith_time drills_settle(struct context *c, struct turn *t, struct realm *realm)
+kith_time drills_reconcile(struct context *c, struct turn *t, struct realm *realm)
 {
     struct realm_row *r = &realm->row;
     int64_t now_ms = t->wall_us / KITH_MS;
@@ -95,11 +95,12 @@ struct bytes drills_describe(const struct realm_row *r, struct arena *mem)
 {
     if (!r->drill_ms)
         return (struct bytes){0};
-    const char *now = r->drill_until_ms ? "in progress: " : "";
+    const char *prefix = r->drill_until_ms ? "in progress: " : "";
 
     if (r->drill_took_ms)
         return bytes_str(arena_printf(mem, "%sall healthy after %lld s, with a copy %lld s old",
-                                      now, SECONDS((int64_t)r->drill_took_ms - 1),
+                                      prefix, SECONDS((int64_t)r->drill_took_ms - 1),
                                       SECONDS((int64_t)r->drill_behind_ms)));
-    return bytes_str(arena_printf(mem, "%snot all %s healthy", now, now[0] ? "are" : "became"));
+    return bytes_str(
+        arena_printf(mem, "%snot all %s healthy", prefix, prefix[0] ? "are" : "became"));
 }

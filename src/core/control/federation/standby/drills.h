@@ -11,7 +11,7 @@
 struct context;
 
 /* Advances the realm's drill. Updates realm->row, which the caller stores. Returns when to call again. */
-kith_time drills_settle(struct context *c, struct turn *t, struct realm *realm);
+kith_time drills_reconcile(struct context *c, struct turn *t, struct realm *realm);
 /* Deletes the copies of the realm's keys that were made for the drill. */
 void drills_drop_keys(struct context *c, struct turn *t, const struct realm *realm);
 /* Describes the result of the last drill for users; empty if there was none. */

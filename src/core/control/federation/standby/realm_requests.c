@@ -21,7 +21,7 @@ static void store_and_reply(struct context *c, struct turn *t, const struct inco
     if (realms_put(c, t, realm))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
     else
-        turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+        turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
 }
 
@@ -85,12 +85,12 @@ static const char *find_overlap(const struct turn *t, const struct put_realm *re
 
 static bool is_replicable_role(struct bytes roles)
 {
-    bool all = roles.len && roles.data[roles.len - 1] == '*';
-    struct bytes name = bytes_of(roles.data, roles.len - all);
+    bool is_prefix = roles.len && roles.data[roles.len - 1] == '*';
+    struct bytes name = bytes_of(roles.data, roles.len - is_prefix);
 
     if (bytes_starts(name, bytes_str(ROLEBOOK_BRIDGE)))
         return false;
-    if (all)
+    if (is_prefix)
         return !name.len || rolebook_find_builtin(name) || !access_check_role_name(name);
     return !access_check_role_name(name) && !bytes_equal_str(name, ROLEBOOK_ANONYMOUS);
 }
@@ -101,7 +101,7 @@ static const char *validate_put(const struct context *c, const struct turn *t,
 {
     struct bridge bridge;
 
-    if (members_feature(c->catalog.members) < FEATURE_REALMS)
+    if (members_feature_level(c->catalog.members) < FEATURE_REALMS)
         return "some hosts run a version without realms: upgrade them first";
     if (!bridge_name_ok(request->name))
         return "a realm's name is 1 to 16 lower case letters, digits and inner hyphens";
@@ -145,17 +145,17 @@ static const char *validate_put(const struct context *c, const struct turn *t,
 static uint64_t initial_fence_offset(const struct context *c, const struct turn *t,
                                      const struct put_realm *request)
 {
-    uint64_t now_ms = (uint64_t)(t->wall_us / KITH_MS), most = now_ms;
+    uint64_t now_ms = (uint64_t)(t->wall_us / KITH_MS), max_fence = now_ms;
     struct observed_lease *lease;
 
     TREE_FOREACH (lease, lease_tree, (struct lease_tree *)(uintptr_t)&c->catalog.leases.tree) {
         const struct service *s = catalog_get(&c->catalog, &lease->service);
 
         if (s && s->known && patterns_match(request->services, request->services_n, s->row.name) &&
-            lease->row.fence > most)
-            most = lease->row.fence;
+            lease->row.fence > max_fence)
+            max_fence = lease->row.fence;
     }
-    return most - now_ms;
+    return max_fence - now_ms;
 }
 
 void realm_put(struct context *c, struct turn *t, const struct incoming *in)
@@ -166,7 +166,7 @@ void realm_put(struct context *c, struct turn *t, const struct incoming *in)
     struct realm realm;
 
     if (put_realm_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         arena_deinit(&mem);
         return;
     }
@@ -240,7 +240,7 @@ void realm_drop(struct context *c, struct turn *t, const struct incoming *in)
     struct realm realm;
 
     if (drop_realm_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     } else if (find_or_fail(t, in, request.name, &realm, &mem)) {
         bool here = realm_is_active_here(&realm.row);
         struct done msg = {
@@ -257,7 +257,7 @@ void realm_drop(struct context *c, struct turn *t, const struct incoming *in)
                            state_major(t->state, TABLE_ID_REALM, realm.name) + 1))
             turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
         else
-            turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+            turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored_token(t->state));
     }
     buf_deinit(&out);
     arena_deinit(&mem);
@@ -268,9 +268,9 @@ void realm_drop(struct context *c, struct turn *t, const struct incoming *in)
 static void force_takeover(struct context *c, struct turn *t, const struct incoming *in,
                            struct realm *realm, struct arena *mem)
 {
-    const char *obstacle = takeover_obstacle(c, t, realm, mem);
+    const char *obstacle = takeover_find_obstacle(c, t, realm, mem);
 
-    realm_seize(&realm->row, t);
+    realm_force_active(&realm->row, t);
     realm->row.third = (struct bytes){0}; /* a forced takeover turns automatic takeover off */
     realm->row.armed = false;
     int64_t age_ms = realm->row.since_ms - realm->row.as_of_ms;
@@ -291,7 +291,7 @@ static void force_takeover(struct context *c, struct turn *t, const struct incom
 static void begin_takeover(struct context *c, struct turn *t, const struct incoming *in,
                            struct realm *realm, bool lost, struct arena *mem)
 {
-    bool reachable = bridge_state_any(t, c->catalog.members, realm->row.bridge);
+    bool reachable = bridge_state_is_up(t, c->catalog.members, realm->row.bridge);
     const char *obstacle = NULL;
 
     if (realm_is_active_here(&realm->row) || (realm->row.active && realm->row.yields))
@@ -318,7 +318,7 @@ static void begin_takeover(struct context *c, struct turn *t, const struct incom
                   BYTES_FMT
                   " does not respond: if it is gone, or you want to abandon it, add --lost",
                   BYTES_ARG(realm->row.bridge));
-    else if (!realm->row.active && (obstacle = takeover_obstacle(c, t, realm, mem)) != NULL)
+    else if (!realm->row.active && (obstacle = takeover_find_obstacle(c, t, realm, mem)) != NULL)
         turn_fail(t, in, FAIL_CODE_REJECTED, "nothing was stopped in " BYTES_FMT ": %s",
                   BYTES_ARG(realm->row.bridge), obstacle);
     else {
@@ -341,7 +341,7 @@ void realm_take_over(struct context *c, struct turn *t, const struct incoming *i
     struct realm realm;
 
     if (take_realm_decode(&request, in->payload, &mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else if (find_or_fail(t, in, request.name, &realm, &mem))
         begin_takeover(c, t, in, &realm, request.lost, &mem);
     arena_deinit(&mem);
@@ -373,7 +373,7 @@ void realm_reply_list(struct turn *t, const struct incoming *in)
     struct realm realm;
 
     if (get_realms_decode(&request, in->payload, &mem, &err)) {
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
         arena_deinit(&mem);
         return;
     }

@@ -9,7 +9,7 @@
 /* ---- agreement ---- */
 
 /* Records the current local digest. */
-static void agreement_note(struct agreement *a, uint64_t digest, kith_time now_us)
+static void record_digest(struct agreement *a, uint64_t digest, kith_time now_us)
 {
     if (digest == a->digest)
         return;
@@ -73,7 +73,7 @@ kith_time realm_work_scan_at(const struct realm_work *w)
 bool realm_work_is_follower(const struct realm_work *w, const struct realm_row *r)
 {
     return w->received && w->epoch == r->epoch && r->epoch &&
-           (r->active ? r->waits && !w->active : w->active && !w->waits);
+           (r->active ? r->waits && !w->active : w->active && !w->fetching);
 }
 
 static void request_difference(struct realm_work *w, struct turn *t, const struct bridge_link *to)
@@ -91,7 +91,7 @@ static void request_difference(struct realm_work *w, struct turn *t, const struc
     bridge_copy_ask_encode(&out, &msg);
     bridge_link_send(t, to, WIRE_BRIDGE_COPY_ASK, &out);
     buf_deinit(&out);
-    w->asked_us = t->now_us;
+    w->pulled_us = t->now_us;
 }
 
 /* Names the service, key or role that a row belongs to, for the audit log. */
@@ -136,7 +136,7 @@ void realm_work_scan(struct realm_work *w, const struct context *c, struct turn 
     struct arena mem = {0};
 
     w->copies = (struct copies){0};
-    copies_make(&w->copies, c, t, realm, bridge);
+    copies_collect(&w->copies, c, t, realm, bridge);
     if (push && w->scanned_us && copies_diff(&before, &w->copies, &msg, &mem))
         send_rows(c, t, bridge, push, &msg);
     if (push && egress_audit_is_due(&w->withheld_audit, c, t, w->copies.withheld_digest) &&
@@ -144,7 +144,7 @@ void realm_work_scan(struct realm_work *w, const struct context *c, struct turn 
         copies_audit_withheld(c, t, realm, bridge);
     copies_deinit(&before);
     arena_deinit(&mem);
-    agreement_note(&w->agreement, w->copies.digest, t->now_us);
+    record_digest(&w->agreement, w->copies.digest, t->now_us);
     w->stale = false;
     w->scanned_us = t->now_us;
 }
@@ -165,7 +165,7 @@ void realm_work_on_request(struct context *c, struct turn *t, const struct bridg
         struct bridge_copy_told msg = {.realm = realm.name};
         struct copies now = {0}; /* rebuilt, since its rows are valid for one turn only */
 
-        copies_make(&now, c, t, &realm, &bridge);
+        copies_collect(&now, c, t, &realm, &bridge);
         copies_respond(&now, &request, &msg, &mem);
         send_rows(c, t, &bridge, from, &msg);
         copies_deinit(&now);
@@ -203,23 +203,23 @@ void realm_work_on_rows(struct realm_work *w, struct context *c, struct turn *t,
     uint64_t *want;
 
     if (msg->parts_n)
-        copies_make(&w->copies, c, t, realm, bridge);
+        copies_collect(&w->copies, c, t, realm, bridge);
     uint32_t n = copies_apply(&w->copies, c, t, realm, msg, &want, &mem);
 
     update_wants(w, msg, want, n);
     if (!msg->items_n && !msg->parts_n) /* the requested rows no longer exist */
         drop_wants(w);
     else
-        w->asked_us = 0;
+        w->pulled_us = 0;
     w->stale = true;
     arena_deinit(&mem);
 }
 
-kith_time realm_work_follow(struct realm_work *w, struct turn *t, struct realm *realm,
-                            const struct bridge_link *up)
+kith_time realm_work_catch_up(struct realm_work *w, struct turn *t, struct realm *realm,
+                              const struct bridge_link *up)
 {
     if (w->digest == w->copies.digest) {
-        w->differs_us = w->asked_us = 0;
+        w->differs_since_us = w->pulled_us = 0;
         drop_wants(w);
         if (realm->row.waits)
             effect_log(t->out, LOG_INFO_, "realm " BYTES_FMT ": this cluster is the active one",
@@ -228,10 +228,10 @@ kith_time realm_work_follow(struct realm_work *w, struct turn *t, struct realm *
         realm->row.as_of_ms = 0;
         return KITH_NEVER;
     }
-    if (!w->differs_us)
-        w->differs_us = t->now_us;
+    if (!w->differs_since_us)
+        w->differs_since_us = t->now_us;
     kith_time at_us =
-        w->asked_us ? w->asked_us + REALM_WORK_RETRY : w->differs_us + REALM_WORK_DELAY;
+        w->pulled_us ? w->pulled_us + REALM_WORK_RETRY : w->differs_since_us + REALM_WORK_DELAY;
 
     if (t->now_us < at_us)
         return at_us;

@@ -55,7 +55,7 @@ struct context;
 struct realm_work {
     struct bytes name; /* owned */
     struct copies copies;
-    struct egress_audit_mark withheld_audit;
+    struct egress_audit_state withheld_audit;
     struct agreement agreement;
     bool stale;
     kith_time scanned_us; /* the last scan; 0: never */
@@ -63,16 +63,17 @@ struct realm_work {
     kith_time sent_us;
     /* The other cluster's state, from its last bridge_realm message. `fetching` (`waits` in rows and messages): it
      * is taking over, and still lacks rows. */
-    bool received, active, waits, withheld;
+    bool received, active, fetching, withheld;
     uint64_t epoch, digest;
     kith_time received_us;
-    kith_time differs_us; /* since when the digests differ; 0: they are equal */
-    kith_time asked_us;
+    kith_time differs_since_us; /* since when the digests differ; 0: they are equal */
+    kith_time pulled_us;
     uint64_t *want; /* owned: ids of the rows to fetch */
     uint32_t want_n;
     kith_time stopped_us; /* in a handover, since when no instance runs; otherwise 0 */
     struct ballots ballot;
-    kith_time wanted_us; /* when the other cluster last requested a takeover; 0: no request */
+    kith_time
+        takeover_asked_us; /* when the other cluster last requested a takeover; 0: no request */
 };
 
 void realm_work_deinit(struct realm_work *w);
@@ -85,8 +86,8 @@ void realm_work_scan(struct realm_work *w, const struct context *c, struct turn 
 /* Whether this cluster currently replicates from the other one. */
 bool realm_work_is_follower(const struct realm_work *w, const struct realm_row *r);
 /* Requests the rows that differ, and completes a pending takeover once none do. Returns when to call again. */
-kith_time realm_work_follow(struct realm_work *w, struct turn *t, struct realm *realm,
-                            const struct bridge_link *up);
+kith_time realm_work_catch_up(struct realm_work *w, struct turn *t, struct realm *realm,
+                              const struct bridge_link *up);
 
 /* Handle bridge_copy_ask and bridge_copy_told from the other cluster. */
 void realm_work_on_request(struct context *c, struct turn *t, const struct bridge_link *from,

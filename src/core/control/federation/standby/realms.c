@@ -21,7 +21,7 @@ void realms_deinit(struct realms *r)
     mem_free(r->works);
 }
 
-kith_time realms_touch(struct realms *r)
+kith_time realms_invalidate(struct realms *r)
 {
     kith_time at_us = KITH_NEVER;
 
@@ -46,19 +46,19 @@ static struct realm_work *ensure_work(struct realms *r, struct bytes name)
     return &r->works[i];
 }
 
-struct ballots *realms_ballot(struct realms *r, struct bytes name)
+struct ballots *realms_ensure_ballots(struct realms *r, struct bytes name)
 {
     return &ensure_work(r, name)->ballot;
 }
 
 int realms_put(struct context *c, struct turn *t, const struct realm *realm)
 {
-    uint64_t held = state_major(t->state, TABLE_ID_REALM, realm->name);
+    uint64_t stored_major = state_major(t->state, TABLE_ID_REALM, realm->name);
     struct buf value = {0};
 
     realm_row_encode(&value, &realm->row);
     int result = context_put(c, t, TABLE_ID_REALM, realm->name, buf_bytes(&value),
-                             realm->row.epoch > held ? realm->row.epoch : held);
+                             realm->row.epoch > stored_major ? realm->row.epoch : stored_major);
 
     buf_deinit(&value);
     return result;
@@ -70,14 +70,14 @@ int realms_put(struct context *c, struct turn *t, const struct realm *realm)
 static bool has_local_rows(struct realm_work *w, const struct context *c, const struct turn *t,
                            const struct realm *realm, const struct bridge *bridge)
 {
-    copies_make(&w->copies, c, t, realm, bridge);
+    copies_collect(&w->copies, c, t, realm, bridge);
     w->stale = true;
     return w->copies.count > 0;
 }
 
 /* The active cluster chooses the third voting cluster, whose bridge may have another name here. */
-static void learn_third(struct turn *t, struct realm_row *r, const struct bridge_realm *msg,
-                        struct arena *mem)
+static void update_third_voter(struct turn *t, struct realm_row *r, const struct bridge_realm *msg,
+                               struct arena *mem)
 {
     struct bridge third;
 
@@ -85,13 +85,13 @@ static void learn_third(struct turn *t, struct realm_row *r, const struct bridge
     r->third = (struct bytes){0};
     if (ulid_is_zero(&msg->third))
         return;
-    if (bridge_rows_of_cluster(t, &msg->third, &third, mem))
+    if (bridge_rows_find_cluster(t, &msg->third, &third, mem))
         r->third = third.name;
     else
         r->why = bytes_str("the voting cluster has no bridge to this one: create one");
 }
 
-void realm_seize(struct realm_row *r, const struct turn *t)
+void realm_force_active(struct realm_row *r, const struct turn *t)
 {
     int64_t now_ms = t->wall_us / KITH_MS;
 
@@ -158,17 +158,17 @@ static void apply_remote_state(struct realm_work *w, struct context *c, struct t
     if (msg->epoch > r->epoch) {
         adopt_epoch(w, c, t, realm, bridge, msg);
         if (r->epoch == msg->epoch)
-            learn_third(t, r, msg, mem);
+            update_third_voter(t, r, msg, mem);
     } else if (msg->epoch == r->epoch && r->active && msg->active) {
         r->why = bytes_str(
             "both clusters are configured as active: remove the realm in the cluster that should be the standby, and recreate it there as standby");
     } else if (msg->epoch == r->epoch && r->active && !r->waits) {
         r->yields = r->yields || (msg->wants && !r->kept);
-        w->wanted_us = msg->wants ? t->now_us : w->wanted_us;
+        w->takeover_asked_us = msg->wants ? t->now_us : w->takeover_asked_us;
     } else if (msg->epoch == r->epoch && msg->active) {
         copy_contents(r, msg);
         r->fence = msg->fence > r->fence ? msg->fence : r->fence;
-        learn_third(t, r, msg, mem);
+        update_third_voter(t, r, msg, mem);
     }
 }
 
@@ -192,7 +192,7 @@ void realms_on_state(struct realms *r, struct context *c, struct turn *t,
         w->received = true;
         w->received_us = t->now_us;
         w->active = msg.active;
-        w->waits = msg.waits;
+        w->fetching = msg.waits;
         w->withheld = msg.kept;
         w->epoch = msg.epoch;
         w->digest = msg.digest;
@@ -206,7 +206,7 @@ static bool has_running_instance(const struct context *c, const struct realm_row
 
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (s->known && realm_has_service(r, s->row.name) && service_running(&c->catalog, s))
+        if (s->known && realm_has_service(r, s->row.name) && service_count_running(&c->catalog, s))
             return true;
     }
     return false;
@@ -316,13 +316,13 @@ static void send_state(struct realm_work *w, struct turn *t, const struct realm 
 static kith_time expire_handover(struct realm_work *w, const struct turn *t, struct realm *realm)
 {
     if (!realm->row.yields) {
-        w->wanted_us = 0;
+        w->takeover_asked_us = 0;
         return KITH_NEVER;
     }
-    if (!w->wanted_us) /* another gateway received the request */
-        w->wanted_us = t->now_us;
-    realm->row.yields = t->now_us < w->wanted_us + REALMS_SILENCE_TIMEOUT;
-    return realm->row.yields ? w->wanted_us + REALMS_SILENCE_TIMEOUT : KITH_NEVER;
+    if (!w->takeover_asked_us) /* another gateway received the request */
+        w->takeover_asked_us = t->now_us;
+    realm->row.yields = t->now_us < w->takeover_asked_us + REALMS_SILENCE_TIMEOUT;
+    return realm->row.yields ? w->takeover_asked_us + REALMS_SILENCE_TIMEOUT : KITH_NEVER;
 }
 
 /* Aborts a requested takeover that makes no progress. Otherwise it would start unexpectedly whenever the clusters
@@ -338,31 +338,31 @@ static void expire_takeover(const struct turn *t, struct realm *realm, bool sile
                          : "the takeover was aborted: the other cluster did not stop");
 }
 
-static kith_time settle_realm(struct realm_work *w, struct bridges *b, struct context *c,
-                              struct turn *t, struct realm *realm, const struct bridge *bridge,
-                              const struct bridge_link *up)
+static kith_time reconcile_realm(struct realm_work *w, struct bridges *b, struct context *c,
+                                 struct turn *t, struct realm *realm, const struct bridge *bridge,
+                                 const struct bridge_link *up)
 {
-    bool first = gateways_rank(c->catalog.members, bridge->name, &c->self) == 0;
+    bool is_first_gateway = gateways_rank(c->catalog.members, bridge->name, &c->self) == 0;
 
     bool handed_over =
         realm->row.active && w->received && !w->active && w->epoch == realm->row.epoch;
-    kith_time at_us = first ? drills_settle(c, t, realm) : KITH_NEVER;
+    kith_time at_us = is_first_gateway ? drills_reconcile(c, t, realm) : KITH_NEVER;
 
-    if (first)
+    if (is_first_gateway)
         at_us =
-            kith_time_min(at_us, ballot_settle(&w->ballot, b, c, t, realm, bridge, handed_over));
+            kith_time_min(at_us, ballot_reconcile(&w->ballot, b, c, t, realm, bridge, handed_over));
 
-    if (!up && (!first || bridge_state_any(t, c->catalog.members, bridge->name)))
+    if (!up && (!is_first_gateway || bridge_state_is_up(t, c->catalog.members, bridge->name)))
         return at_us;
     at_us = kith_time_min(at_us, expire_handover(w, t, realm));
 
     expire_takeover(t, realm, /* silent= */ !up);
     if (!up)
         return kith_time_min(at_us, update_equal(w, t, realm, /* up= */ false));
-    w->stale = w->stale || t->now_us >= w->scanned_us + REALMS_VERIFY;
+    w->stale = w->stale || t->now_us >= w->scanned_us + REALMS_RESCAN_INTERVAL;
     if (w->stale && t->now_us >= realm_work_scan_at(w))
         realm_work_scan(w, c, t, realm, bridge,
-                        first && realm->row.active && !realm->row.waits ? up : NULL);
+                        is_first_gateway && realm->row.active && !realm->row.waits ? up : NULL);
     else if (w->stale)
         at_us = kith_time_min(at_us, realm_work_scan_at(w));
     if (!w->stale && w->received)
@@ -370,15 +370,15 @@ static kith_time settle_realm(struct realm_work *w, struct bridges *b, struct co
     if (realm->row.yields)
         at_us = kith_time_min(at_us, finish_handover(w, c, t, realm));
     if (!w->stale && realm_work_is_follower(w, &realm->row))
-        at_us = kith_time_min(at_us, realm_work_follow(w, t, realm, up));
+        at_us = kith_time_min(at_us, realm_work_catch_up(w, t, realm, up));
     if (!w->stale)
         at_us = kith_time_min(at_us, update_equal(w, t, realm, /* up= */ true));
     send_state(w, t, realm, up);
     return kith_time_min(at_us, w->sent_us + REALMS_HEARTBEAT);
 }
 
-kith_time realms_settle(struct bridges *b, struct context *c, struct turn *t,
-                        const struct bridge *bridge, const struct bridge_link *up)
+kith_time realms_reconcile(struct bridges *b, struct context *c, struct turn *t,
+                           const struct bridge *bridge, const struct bridge_link *up)
 {
     struct realms *r = &b->realms;
     kith_time at_us = KITH_NEVER;
@@ -391,7 +391,7 @@ kith_time realms_settle(struct bridges *b, struct context *c, struct turn *t,
         n += bytes_equal(list[n].row.bridge, bridge->name);
     for (uint32_t i = 0; i < n; i++) {
         at_us = kith_time_min(
-            at_us, settle_realm(ensure_work(r, list[i].name), b, c, t, &list[i], bridge, up));
+            at_us, reconcile_realm(ensure_work(r, list[i].name), b, c, t, &list[i], bridge, up));
         (void)realms_put(c, t, &list[i]); /* usually unchanged */
     }
     arena_deinit(&mem);

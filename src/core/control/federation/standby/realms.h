@@ -29,7 +29,7 @@
     (1ull                                                                                          \
      << 38) /* In milliseconds, about nine years. 32,000 takeovers stay below 2^53, so the numbers are exact in a double. */
 /* The rows are rescanned this often even without a change notification. */
-#define REALMS_VERIFY (1 * KITH_HOUR)
+#define REALMS_RESCAN_INTERVAL (1 * KITH_HOUR)
 
 struct bridges;
 struct bridge_link;
@@ -43,13 +43,13 @@ struct realms { /* valid and empty when zeroed */
 };
 
 void realms_deinit(struct realms *r);
-/* Call when a row of a table with FEEDS_REALMS has changed. Returns when realms_settle() is due. */
-kith_time realms_touch(struct realms *r);
+/* Call when a row of a table with FEEDS_REALMS has changed. Returns when realms_reconcile() is due. */
+kith_time realms_invalidate(struct realms *r);
 
 /* Advances the realms of one bridge. `up` is this host's link to the other cluster, or NULL. Returns when to call
  * again. */
-kith_time realms_settle(struct bridges *b, struct context *c, struct turn *t,
-                        const struct bridge *bridge, const struct bridge_link *up);
+kith_time realms_reconcile(struct bridges *b, struct context *c, struct turn *t,
+                           const struct bridge *bridge, const struct bridge_link *up);
 
 /* Handle bridge_realm and bridge_copy_told from the other cluster. */
 void realms_on_state(struct realms *r, struct context *c, struct turn *t,
@@ -58,9 +58,9 @@ void realms_on_rows(struct realms *r, struct context *c, struct turn *t,
                     const struct bridge_link *from, struct bytes payload);
 
 /* Returns this host's voting state for the realm, created on first use. */
-struct ballots *realms_ballot(struct realms *r, struct bytes name);
+struct ballots *realms_ensure_ballots(struct realms *r, struct bytes name);
 /* Makes this cluster active without waiting for the other cluster's last writes. */
-void realm_seize(struct realm_row *r, const struct turn *t);
+void realm_force_active(struct realm_row *r, const struct turn *t);
 /* Stores the realm's row. Returns the result of context_put(). */
 int realms_put(struct context *c, struct turn *t, const struct realm *realm);
 

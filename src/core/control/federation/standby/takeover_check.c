@@ -14,12 +14,12 @@ static bool should_run(const struct turn *t, const struct realm *realm, const st
 
     return row && service_row_decode(&stored, row->value, mem, &err) == 0 &&
            stored.desired == DESIRED_RUNNING && realm_has_service(&realm->row, stored.name) &&
-           (!s->has_count || s->count.count > 0 || s->job || service_every_host(s));
+           (!s->has_count || s->count.count > 0 || s->job || service_is_per_host(s));
 }
 
 static bool has_host(const struct context *c, const struct service *s, struct tally *tally)
 {
-    tally_service(tally, &c->catalog, s);
+    tally_select_service(tally, &c->catalog, s);
     for (size_t i = 0; i < tally->count; i++) {
         const struct tally_host *h = &tally->hosts[i];
 
@@ -37,7 +37,7 @@ static const char *find_obstacle(struct context *c, struct turn *t, const struct
     struct secret_row secret;
 
     for (uint32_t i = 0; i < spec->secrets_n; i++) {
-        if (!keyring_secret(&secret, t->state, spec->secrets[i].name))
+        if (!keyring_read_secret(&secret, t->state, spec->secrets[i].name))
             return arena_printf(mem,
                                 BYTES_FMT " needs the secret " BYTES_FMT
                                           ", which this cluster lacks: run `kith secret set` here",
@@ -51,7 +51,7 @@ static const char *find_obstacle(struct context *c, struct turn *t, const struct
                                 ", which this cluster lacks: apply it here, or add it to the realm",
                                 BYTES_ARG(s->row.name), BYTES_ARG(spec->needs[i]));
     }
-    if (service_every_host(s) || has_host(c, s, tally))
+    if (service_is_per_host(s) || has_host(c, s, tally))
         return NULL;
     return arena_printf(mem,
                         "no host of this cluster has the tags and the free resources for " BYTES_FMT
@@ -59,8 +59,8 @@ static const char *find_obstacle(struct context *c, struct turn *t, const struct
                         BYTES_ARG(s->row.name));
 }
 
-const char *takeover_obstacle(struct context *c, struct turn *t, const struct realm *realm,
-                              struct arena *mem)
+const char *takeover_find_obstacle(struct context *c, struct turn *t, const struct realm *realm,
+                                   struct arena *mem)
 {
     struct tally tally = {.mem = mem};
     const char *obstacle = NULL;

@@ -11,7 +11,7 @@ struct context;
 struct turn;
 
 /* The first obstacle and its remedy, in mem; NULL: none is known. */
-const char *takeover_obstacle(struct context *c, struct turn *t, const struct realm *realm,
-                              struct arena *mem);
+const char *takeover_find_obstacle(struct context *c, struct turn *t, const struct realm *realm,
+                                   struct arena *mem);
 
 #endif

@@ -14,51 +14,51 @@ int ballot_compare(const struct ballot *a, const struct ballot *b)
     return ulid_compare(&a->node, &b->node);
 }
 
-void acceptor_deinit(struct acceptor *h)
+void acceptor_deinit(struct acceptor *acc)
 {
-    arena_deinit(&h->mem);
+    arena_deinit(&acc->mem);
 }
 
 /* ---- persistence ---- */
 
-static void save_acceptor(const struct acceptor *h, struct turn *t)
+static void save_acceptor(const struct acceptor *acc, struct turn *t)
 {
     struct buf value = {0};
     /* In rows and messages, `held` means accepted and `shown` means committed. */
-    struct held_row row = {.promised = h->promised,
-                           .held = h->accepted,
-                           .number = h->number,
-                           .shown = h->committed,
-                           .records = h->records,
-                           .records_n = h->records_n};
+    struct held_row row = {.promised = acc->promised,
+                           .held = acc->accepted,
+                           .number = acc->sequence,
+                           .shown = acc->committed,
+                           .records = acc->records,
+                           .records_n = acc->records_n};
 
     held_row_encode(&value, &row);
     state_put_local(t->state, bytes_str(ACCEPTOR_LOCAL), buf_bytes(&value));
     buf_deinit(&value);
 }
 
-static void copy_records(struct acceptor *h, const struct bytes *records, uint32_t n)
+static void copy_records(struct acceptor *acc, const struct bytes *records, uint32_t n)
 {
-    arena_reset(&h->mem);
-    h->records = arena_array(&h->mem, n, sizeof(*h->records));
-    h->records_n = n;
+    arena_reset(&acc->mem);
+    acc->records = arena_array(&acc->mem, n, sizeof(*acc->records));
+    acc->records_n = n;
     for (uint32_t i = 0; i < n; i++)
-        h->records[i] = arena_bytes(&h->mem, records[i]);
+        acc->records[i] = arena_bytes(&acc->mem, records[i]);
 }
 
-static void load_acceptor(struct acceptor *h, struct turn *t, struct bytes value)
+static void load_acceptor(struct acceptor *acc, struct turn *t, struct bytes value)
 {
     struct arena mem = {0};
     struct held_row row;
     struct wire_error err;
 
     if (held_row_decode(&row, value, &mem, &err) == 0) {
-        h->promised = row.promised;
-        h->accepted = row.held;
-        h->number = row.number;
-        h->committed = row.shown;
-        h->since_us = t->now_us;
-        copy_records(h, row.records, row.records_n);
+        acc->promised = row.promised;
+        acc->accepted = row.held;
+        acc->sequence = row.number;
+        acc->committed = row.shown;
+        acc->accepted_at_us = t->now_us;
+        copy_records(acc, row.records, row.records_n);
         for (uint32_t i = 0; i < row.records_n; i++)
             state_observe_draft(t->state, row.records[i]);
     }
@@ -111,11 +111,11 @@ static void add_row(struct row_reader *r, const struct row *row)
 
 static void add_tree(struct row_reader *r, enum table_id table, struct bytes prefix)
 {
-    const struct row *row = state_first_held(r->state, table, prefix);
+    const struct row *row = state_first_any(r->state, table, prefix);
     uint32_t from = r->n;
     size_t from_bytes = r->bytes;
 
-    for (; row && !r->too_many; row = state_next_held(r->state, row, prefix)) {
+    for (; row && !r->too_many; row = state_next_any(r->state, row, prefix)) {
         add_row(r, row);
         r->too_many = r->too_many || r->n - from > ACCEPTOR_TREE_ROWS ||
                       r->bytes - from_bytes > ACCEPTOR_TREE_BYTES;
@@ -128,12 +128,12 @@ static void read_rows(const struct state *state, const struct keys_ask *request,
     struct row_reader r = {.state = state, .mem = mem};
 
     for (uint32_t i = 0; i < request->keys_n; i++) {
-        add_row(&r, state_held(state, TABLE_ID_KEY, request->keys[i]));
-        add_row(&r, state_held(state, TABLE_ID_LOCK, request->keys[i]));
-        add_row(&r, state_held(state, TABLE_ID_JOB, request->keys[i]));
-        add_row(&r, state_held(state, TABLE_ID_LEASE, request->keys[i]));
-        add_row(&r, state_held(state, TABLE_ID_DECISION, request->keys[i]));
-        add_row(&r, state_held(state, TABLE_ID_BRIDGE, request->keys[i]));
+        add_row(&r, state_get_any(state, TABLE_ID_KEY, request->keys[i]));
+        add_row(&r, state_get_any(state, TABLE_ID_LOCK, request->keys[i]));
+        add_row(&r, state_get_any(state, TABLE_ID_JOB, request->keys[i]));
+        add_row(&r, state_get_any(state, TABLE_ID_LEASE, request->keys[i]));
+        add_row(&r, state_get_any(state, TABLE_ID_DECISION, request->keys[i]));
+        add_row(&r, state_get_any(state, TABLE_ID_BRIDGE, request->keys[i]));
     }
     for (uint32_t i = 0; i < request->trees_n && !r.too_many; i++) {
         add_tree(&r, TABLE_ID_KEY, request->trees[i]);
@@ -147,39 +147,39 @@ static void read_rows(const struct state *state, const struct keys_ask *request,
 /* ---- prepare, accept and commit ---- */
 
 /* Returns false if a higher ballot was already promised. */
-static bool promise_ballot(struct acceptor *h, const struct ballot *b)
+static bool promise_ballot(struct acceptor *acc, const struct ballot *b)
 {
-    int order = ballot_compare(b, &h->promised);
+    int order = ballot_compare(b, &acc->promised);
 
     if (order > 0)
-        h->promised = *b;
+        acc->promised = *b;
     return order >= 0;
 }
 
-static void handle_prepare(struct acceptor *h, struct turn *t, const struct keys_ask *request,
+static void handle_prepare(struct acceptor *acc, struct turn *t, const struct keys_ask *request,
                            struct keys_told *ret, struct arena *mem)
 {
-    bool known = ballot_compare(&request->ballot, &h->promised) == 0;
+    bool known = ballot_compare(&request->ballot, &acc->promised) == 0;
 
-    ret->refused = !promise_ballot(h, &request->ballot);
+    ret->refused = !promise_ballot(acc, &request->ballot);
     if (ret->refused)
         return;
     if (!known)
-        save_acceptor(h, t);
-    ret->held = h->accepted;
-    ret->number = h->number;
-    ret->shown = h->committed;
-    if (ballot_compare(&request->ballot, &h->accepted) != 0 || request->number != h->number) {
-        ret->held_records = h->records;
-        ret->held_records_n = h->records_n;
+        save_acceptor(acc, t);
+    ret->held = acc->accepted;
+    ret->number = acc->sequence;
+    ret->shown = acc->committed;
+    if (ballot_compare(&request->ballot, &acc->accepted) != 0 || request->number != acc->sequence) {
+        ret->held_records = acc->records;
+        ret->held_records_n = acc->records_n;
     }
     read_rows(t->state, request, ret, mem);
 }
 
 /* Whether a later value of the same ballot is already accepted. False for a duplicate request. */
-static bool is_late(const struct acceptor *h, const struct keys_ask *request)
+static bool is_superseded(const struct acceptor *acc, const struct keys_ask *request)
 {
-    return ballot_compare(&request->ballot, &h->accepted) == 0 && request->number < h->number;
+    return ballot_compare(&request->ballot, &acc->accepted) == 0 && request->number < acc->sequence;
 }
 
 /* Do not accept rows stamped too far in the future to merge: a majority that accepts a value must be able to commit
@@ -187,63 +187,64 @@ static bool is_late(const struct acceptor *h, const struct keys_ask *request)
 static bool can_commit(struct turn *t, const struct keys_ask *request)
 {
     for (uint32_t i = 0; i < request->records_n; i++) {
-        if (state_is_ahead(t->state, request->records[i]))
+        if (state_is_record_ahead(t->state, request->records[i]))
             return false;
     }
     return true;
 }
 
-static void handle_accept(struct acceptor *h, struct context *c, struct turn *t,
+static void handle_accept(struct acceptor *acc, struct context *c, struct turn *t,
                           const struct keys_ask *request, struct keys_told *ret)
 {
-    bool same = ballot_compare(&request->ballot, &h->accepted) == 0 && request->number == h->number;
+    bool same =
+        ballot_compare(&request->ballot, &acc->accepted) == 0 && request->number == acc->sequence;
 
-    ret->refused = !promise_ballot(h, &request->ballot) || is_late(h, request);
+    ret->refused = !promise_ballot(acc, &request->ballot) || is_superseded(acc, request);
     if (ret->refused || same)
         return;
-    h->since_us = t->now_us;
-    h->accepted = request->ballot;
-    h->number = request->number;
-    h->committed = false;
-    copy_records(h, request->records, request->records_n);
-    save_acceptor(h, t);
+    acc->accepted_at_us = t->now_us;
+    acc->accepted = request->ballot;
+    acc->sequence = request->number;
+    acc->committed = false;
+    copy_records(acc, request->records, request->records_n);
+    save_acceptor(acc, t);
     /* This host completes the value if its proposer does not (proposer.c). */
     if (control_keys_is_proposer(c))
-        c->keys_us = kith_time_min(c->keys_us, t->now_us + PROPOSER_RECOVER_AFTER);
+        c->kv_deadline_us = kith_time_min(c->kv_deadline_us, t->now_us + PROPOSER_RECOVER_AFTER);
 }
 
 /* Marks the accepted value as committed once the state includes all its rows. The records stay until they are
  * replaced, since hosts that missed them may still need them. */
-static void detect_commit(struct acceptor *h, struct turn *t)
+static void detect_commit(struct acceptor *acc, struct turn *t)
 {
     bool all = true;
 
-    for (uint32_t i = 0; i < h->records_n && all; i++)
-        all = state_includes(t->state, h->records[i]);
+    for (uint32_t i = 0; i < acc->records_n && all; i++)
+        all = state_includes(t->state, acc->records[i]);
     if (!all)
         return;
-    h->committed = true;
-    save_acceptor(h, t);
+    acc->committed = true;
+    save_acceptor(acc, t);
 }
 
 /* Records a committed value, even if this acceptor missed the accept round. */
-static void record_commit(struct acceptor *h, struct turn *t, const struct keys_ask *request)
+static void record_commit(struct acceptor *acc, struct turn *t, const struct keys_ask *request)
 {
-    int order = ballot_compare(&request->ballot, &h->accepted);
+    int order = ballot_compare(&request->ballot, &acc->accepted);
 
-    if (order < 0 || (order == 0 && request->number < h->number) ||
-        (order == 0 && request->number == h->number && h->committed))
+    if (order < 0 || (order == 0 && request->number < acc->sequence) ||
+        (order == 0 && request->number == acc->sequence && acc->committed))
         return;
-    (void)promise_ballot(h, &request->ballot);
-    h->accepted = request->ballot;
-    h->number = request->number;
-    h->committed = true;
-    copy_records(h, request->records, request->records_n);
-    save_acceptor(h, t);
+    (void)promise_ballot(acc, &request->ballot);
+    acc->accepted = request->ballot;
+    acc->sequence = request->number;
+    acc->committed = true;
+    copy_records(acc, request->records, request->records_n);
+    save_acceptor(acc, t);
 }
 
 /* Returns false if a row cannot be merged now, for example because its timestamp is far ahead. */
-static bool handle_commit(struct acceptor *h, struct turn *t, const struct keys_ask *request)
+static bool handle_commit(struct acceptor *acc, struct turn *t, const struct keys_ask *request)
 {
     for (uint32_t i = 0; i < request->records_n; i++) {
         int r = state_merge(t->state, request->records[i]);
@@ -251,7 +252,7 @@ static bool handle_commit(struct acceptor *h, struct turn *t, const struct keys_
         if (r != STATE_DONE && r != STATE_OLD)
             return false;
     }
-    record_commit(h, t, request);
+    record_commit(acc, t, request);
     return true;
 }
 
@@ -262,18 +263,18 @@ static const struct row *voter_set_row(struct turn *t)
     return state_get(t->state, TABLE_ID_VOTERS, bytes_str(VOTERS_KEY));
 }
 
-void acceptor_read_set(struct context *c, struct turn *t)
+void acceptor_reload_voters(struct context *c, struct turn *t)
 {
     const struct row *row = voter_set_row(t);
 
     if (row && row->version.minor != c->catalog.voters.stamp)
-        voters_row(&c->catalog.voters, row);
+        voters_on_row(&c->catalog.voters, row);
 }
 
-void acceptor_learn_set(struct context *c, struct turn *t, struct bytes record)
+void acceptor_learn_voters(struct context *c, struct turn *t, struct bytes record)
 {
     if (record.len && state_merge(t->state, record) == STATE_DONE)
-        acceptor_read_set(c, t);
+        acceptor_reload_voters(c, t);
 }
 
 /* Returns false if this member cannot respond under the request's voter set. The order of two sets is that of their
@@ -284,7 +285,7 @@ static bool agree_on_set(struct context *c, struct turn *t, const struct keys_as
     const struct voters *own = &c->catalog.voters;
 
     if (request->set != own->stamp)
-        acceptor_learn_set(c, t, request->voters);
+        acceptor_learn_voters(c, t, request->voters);
     ret->set = own->stamp;
     /* A commit is valid under any voter set. */
     if (request->phase == KEYS_PHASE_SHOW)
@@ -305,7 +306,7 @@ static void add_digests(const struct context *c, struct turn *t, struct keys_tol
 
     for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
         state_digests(t->state, tables[i], digests);
-    if (renewals_are_confirmed(c)) /* the rows that end sessions must reach the next set too */
+    if (renewals_need_quorum(c)) /* the rows that end sessions must reach the next set too */
         state_digests(t->state, TABLE_ID_SESSION, digests);
     ret->digests = digests;
     ret->digests_n = STATE_DIGESTS;
@@ -314,22 +315,22 @@ static void add_digests(const struct context *c, struct turn *t, struct keys_tol
 bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
                      const struct keys_ask *request, struct keys_told *ret, struct arena *mem)
 {
-    struct acceptor *h = &store->acceptor;
+    struct acceptor *acc = &store->acceptor;
     bool good = true;
 
     *ret = (struct keys_told){0};
     if (!agree_on_set(c, t, request, ret))
         return false;
     if (ret->refused) {
-        ret->promised = h->promised;
+        ret->promised = acc->promised;
         return true;
     }
     /* The phases READ, HOLD and SHOW are Paxos prepare, accept and commit. */
     switch (request->phase) {
     case KEYS_PHASE_READ:
-        handle_prepare(h, t, request, ret, mem);
+        handle_prepare(acc, t, request, ret, mem);
         if (!ret->refused)
-            renewals_check_ending(store, c, t, request, ret, mem);
+            renewals_check_release(store, c, t, request, ret, mem);
         /* `level` requests digests, which the proposer compares before changing the voter set. */
         if (request->level && !ret->refused)
             add_digests(c, t, ret, mem);
@@ -337,16 +338,16 @@ bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
     case KEYS_PHASE_HOLD:
         good = can_commit(t, request);
         if (good)
-            handle_accept(h, c, t, request, ret);
+            handle_accept(acc, c, t, request, ret);
         break;
     case KEYS_PHASE_SHOW:
-        good = handle_commit(h, t, request);
+        good = handle_commit(acc, t, request);
         break;
     default:
         return false;
     }
-    ret->promised = h->promised;
-    ret->members = quorum_of(&c->catalog).known;
+    ret->promised = acc->promised;
+    ret->members = quorum_of(&c->catalog).total;
     return good;
 }
 
@@ -362,26 +363,26 @@ void acceptor_receive(struct key_store *store, struct context *c, struct turn *t
     if (keys_ask_decode(&request, in->payload, &mem, &err) == 0 &&
         acceptor_handle(store, c, t, &request, &response, &mem)) {
         keys_told_encode(&out, &response);
-        turn_reply(t, in, WIRE_KEYS_TOLD, buf_bytes(&out), state_unstored(t->state));
+        turn_reply(t, in, WIRE_KEYS_TOLD, buf_bytes(&out), state_unstored_token(t->state));
     }
     buf_deinit(&out);
     arena_deinit(&mem);
 }
 
-bool acceptor_has_pending_set(const struct acceptor *h)
+bool acceptor_has_pending_set(const struct acceptor *acc)
 {
     struct arena mem = {0};
     struct record record;
     struct wire_error err;
-    bool holds = !h->committed && h->records_n == 1 &&
-                 record_decode(&record, h->records[0], &mem, &err) == 0 &&
+    bool holds = !acc->committed && acc->records_n == 1 &&
+                 record_decode(&record, acc->records[0], &mem, &err) == 0 &&
                  record.table == TABLE_ID_VOTERS;
 
     arena_deinit(&mem);
     return holds;
 }
 
-void acceptor_row(struct key_store *store, struct turn *t)
+void acceptor_on_row(struct key_store *store, struct turn *t)
 {
     if (!store->acceptor.committed && store->acceptor.records_n)
         detect_commit(&store->acceptor, t);

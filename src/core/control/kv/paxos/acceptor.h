@@ -30,22 +30,22 @@ struct row;
 struct acceptor { /* valid when zeroed: nothing promised or accepted */
     struct ballot promised, accepted;
     /* Sequence number of the accepted value within its ballot. */
-    uint64_t number;
+    uint64_t sequence;
     bool committed;
-    kith_time since_us;    /* when the last value was accepted */
-    struct bytes *records; /* the accepted value; in mem */
+    kith_time accepted_at_us; /* when the last value was accepted */
+    struct bytes *records;    /* the accepted value; in mem */
     uint32_t records_n;
     struct arena mem;
 };
 
-void acceptor_deinit(struct acceptor *h);
+void acceptor_deinit(struct acceptor *acc);
 /* Restores the promise and the accepted value from the local row. */
 void acceptor_start(struct key_store *store, struct turn *t, const struct event_start *start);
 
 /* Merges the record of a decided voter set. Ignores an empty record. */
-void acceptor_learn_set(struct context *c, struct turn *t, struct bytes record);
+void acceptor_learn_voters(struct context *c, struct turn *t, struct bytes record);
 /* Reloads the catalog's voter set from its row. */
-void acceptor_read_set(struct context *c, struct turn *t);
+void acceptor_reload_voters(struct context *c, struct turn *t);
 
 /* Orders by round, then by node. Returns < 0, 0 or > 0. */
 int ballot_compare(const struct ballot *a, const struct ballot *b);
@@ -58,8 +58,8 @@ bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
 void acceptor_receive(struct key_store *store, struct context *c, struct turn *t,
                       const struct incoming *in);
 /* Whether a proposed voter set is accepted here and not yet known to be decided. */
-bool acceptor_has_pending_set(const struct acceptor *h);
+bool acceptor_has_pending_set(const struct acceptor *acc);
 /* A row of tables key or lock has changed. */
-void acceptor_row(struct key_store *store, struct turn *t);
+void acceptor_on_row(struct key_store *store, struct turn *t);
 
 #endif

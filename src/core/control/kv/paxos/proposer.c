@@ -16,59 +16,59 @@ static void drop_request(struct proposer_request *r)
     *r = (struct proposer_request){0};
 }
 
-void proposer_deinit(struct proposer *k)
+void proposer_deinit(struct proposer *p)
 {
-    for (uint32_t i = 0; i < k->queue_n; i++)
-        drop_request(&k->queue[i]);
-    for (uint32_t i = 0; i < k->batch_n; i++)
-        drop_request(&k->batch[i]);
-    mem_free(k->queue);
-    mem_free(k->batch);
-    mem_free(k->members);
-    buf_deinit(&k->request);
-    arena_deinit(&k->mem);
+    for (uint32_t i = 0; i < p->queue_n; i++)
+        drop_request(&p->queue[i]);
+    for (uint32_t i = 0; i < p->batch_n; i++)
+        drop_request(&p->batch[i]);
+    mem_free(p->queue);
+    mem_free(p->batch);
+    mem_free(p->members);
+    buf_deinit(&p->request);
+    arena_deinit(&p->mem);
 }
 
-static void ensure_queues(struct proposer *k, const struct turn *t)
+static void ensure_queues(struct proposer *p, const struct turn *t)
 {
-    if (k->queue)
+    if (p->queue)
         return;
-    k->queue = mem_alloc(PROPOSER_REQUESTS_MAX * sizeof(*k->queue));
-    k->batch = mem_alloc(PROPOSER_REQUESTS_MAX * sizeof(*k->batch));
-    k->correlation = forwarding_first(t);
+    p->queue = mem_alloc(PROPOSER_REQUESTS_MAX * sizeof(*p->queue));
+    p->batch = mem_alloc(PROPOSER_REQUESTS_MAX * sizeof(*p->batch));
+    p->correlation = forwarding_initial_id(t);
 }
 
 void proposer_submit(struct key_store *store, struct context *c, struct turn *t,
                      const struct incoming *in, bool forwarded, struct bytes payload)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
 
-    if (k->queue_n + k->batch_n >= PROPOSER_REQUESTS_MAX) {
+    if (p->queue_n + p->batch_n >= PROPOSER_REQUESTS_MAX) {
         if (in)
-            proposer_fail_one(t, in->route, in->envelope->correlation, forwarded, FAIL_CODE_BUSY,
-                              "too many key changes are pending: try again");
+            proposer_reply_error(t, in->route, in->envelope->correlation, forwarded, FAIL_CODE_BUSY,
+                                 "too many key changes are pending: try again");
         return;
     }
-    ensure_queues(k, t);
-    k->queue[k->queue_n++] = (struct proposer_request){
+    ensure_queues(p, t);
+    p->queue[p->queue_n++] = (struct proposer_request){
         .route = in ? in->route : 0,
         .correlation = in ? in->envelope->correlation : 0,
         .internal = !in,
         .forwarded = forwarded,
         .payload = bytes_of(mem_copy(payload.data, payload.len), payload.len),
-        .until_us = t->now_us + PROPOSER_TIMEOUT};
-    c->keys_dirty = true;
+        .deadline_us = t->now_us + PROPOSER_TIMEOUT};
+    c->kv_dirty = true;
 }
 
 /* Moves the batch back to the front of the queue. */
-static void requeue_batch(struct proposer *k)
+static void requeue_batch(struct proposer *p)
 {
-    if (!k->batch_n)
+    if (!p->batch_n)
         return;
-    memmove(k->queue + k->batch_n, k->queue, k->queue_n * sizeof(*k->queue));
-    memcpy(k->queue, k->batch, k->batch_n * sizeof(*k->queue));
-    k->queue_n += k->batch_n;
-    k->batch_n = 0;
+    memmove(p->queue + p->batch_n, p->queue, p->queue_n * sizeof(*p->queue));
+    memcpy(p->queue, p->batch, p->batch_n * sizeof(*p->queue));
+    p->queue_n += p->batch_n;
+    p->batch_n = 0;
 }
 
 static void fail_all(struct turn *t, struct proposer_request *list, uint32_t *n,
@@ -76,7 +76,8 @@ static void fail_all(struct turn *t, struct proposer_request *list, uint32_t *n,
 {
     for (uint32_t i = 0; i < *n; i++) {
         if (!list[i].internal)
-            proposer_fail_one(t, list[i].route, list[i].correlation, list[i].forwarded, code, text);
+            proposer_reply_error(t, list[i].route, list[i].correlation, list[i].forwarded, code,
+                                 text);
         drop_request(&list[i]);
     }
     *n = 0;
@@ -87,38 +88,38 @@ static void fail_all(struct turn *t, struct proposer_request *list, uint32_t *n,
 static void apply_response(struct key_store *store, struct context *c, struct turn *t,
                            const struct keys_told *response);
 
-static void become_idle(struct proposer *k)
+static void become_idle(struct proposer *p)
 {
-    k->phase = PROPOSER_IDLE;
-    k->records = NULL;
-    k->records_n = 0;
-    k->work = NULL;
-    arena_reset(&k->mem);
+    p->phase = PROPOSER_IDLE;
+    p->records = NULL;
+    p->records_n = 0;
+    p->work = NULL;
+    arena_reset(&p->mem);
 }
 
 /* The outcome is unknown: some voters may have accepted the value, and a later proposer may complete it. */
 static void fail_unconfirmed(struct key_store *store, struct turn *t)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
 
-    k->refusals += k->batch_n;
+    p->refusals += p->batch_n;
     fail_all(
-        t, k->batch, &k->batch_n, FAIL_CODE_UNCONFIRMED,
+        t, p->batch, &p->batch_n, FAIL_CODE_UNCONFIRMED,
         "too few hosts responded to the proposal: the change may have been applied, or may still be; check before you repeat it");
-    k->ballot_valid = false;
-    become_idle(k);
+    p->ballot_valid = false;
+    become_idle(p);
 }
 
 /* A higher ballot exists, and no voter has accepted this value. Retries the batch after a random backoff. */
 static void back_off(struct key_store *store, struct turn *t)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
 
-    requeue_batch(k);
-    k->ballot_valid = false;
-    k->backoff_until_us =
+    requeue_batch(p);
+    p->ballot_valid = false;
+    p->backoff_until_us =
         t->now_us + PROPOSER_BACKOFF + (kith_time)rng_below(t->rng, PROPOSER_BACKOFF);
-    become_idle(k);
+    become_idle(p);
 }
 
 /* Sends the request to the local acceptor first, and to the other voters once that result is on disk. A value that
@@ -127,39 +128,39 @@ static void back_off(struct key_store *store, struct turn *t)
 static void start_round(struct key_store *store, struct context *c, struct turn *t,
                         struct keys_ask *request, enum proposer_phase phase)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
     struct keys_told own;
     struct arena mem = {0};
 
-    k->phase = phase;
-    k->correlation++;
-    proposer_poll_begin(k, c, t, request);
-    k->until_us = t->now_us + (k->changes_voters ? VOTING_TIMEOUT : PROPOSER_TIMEOUT);
-    buf_reset(&k->request);
-    keys_ask_encode(&k->request, request);
+    p->phase = phase;
+    p->correlation++;
+    proposer_poll_begin(p, c, t, request);
+    p->deadline_us = t->now_us + (p->changes_voters ? VOTING_TIMEOUT : PROPOSER_TIMEOUT);
+    buf_reset(&p->request);
+    keys_ask_encode(&p->request, request);
     bool good = acceptor_handle(store, c, t, request, &own, &mem);
 
-    k->token = state_unstored(t->state);
+    p->token = state_unstored_token(t->state);
     if (good && voters_can_vote(&c->catalog, &c->self))
         apply_response(store, c, t, &own);
     if (phase == PROPOSER_ACCEPT && (!good || own.refused))
         back_off(store, t);
-    if (k->phase != PROPOSER_IDLE)
+    if (p->phase != PROPOSER_IDLE)
         proposer_poll_send(store, c, t);
     arena_deinit(&mem);
-    c->keys_dirty = true;
+    c->kv_dirty = true;
 }
 
 static void send_value(struct key_store *store, struct context *c, struct turn *t,
                        enum proposer_phase phase)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
     struct keys_ask request = {.phase =
                                    phase == PROPOSER_ACCEPT ? KEYS_PHASE_HOLD : KEYS_PHASE_SHOW,
-                               .ballot = k->ballot,
-                               .number = k->number,
-                               .records = k->records,
-                               .records_n = k->records_n};
+                               .ballot = p->ballot,
+                               .number = p->sequence,
+                               .records = p->records,
+                               .records_n = p->records_n};
 
     start_round(store, c, t, &request, phase);
 }
@@ -168,209 +169,210 @@ static void send_value(struct key_store *store, struct context *c, struct turn *
 static void begin_prepare(struct key_store *store, struct context *c, struct turn *t,
                           bool changes_voters)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
     struct keys_ask request = {.phase = KEYS_PHASE_READ};
 
-    if (!k->ballot_valid) {
-        if (store->acceptor.promised.round > k->round)
-            k->round = store->acceptor.promised.round;
-        k->ballot = (struct ballot){.round = ++k->round, .node = c->self};
-        k->number = 0;
-        k->ballot_valid = true;
+    if (!p->ballot_valid) {
+        if (store->acceptor.promised.round > p->round)
+            p->round = store->acceptor.promised.round;
+        p->ballot = (struct ballot){.round = ++p->round, .node = c->self};
+        p->sequence = 0;
+        p->ballot_valid = true;
     }
     /* `level` asks the voters for digests of their rows (voting.h). */
-    k->changes_voters = request.level = changes_voters;
+    p->changes_voters = request.level = changes_voters;
     if (changes_voters) {
-        store->voting.at_us = t->now_us + VOTING_RETRY; /* the retry, in case no set is decided */
-        k->count = arena_alloc(&k->mem, sizeof(*k->count));
+        store->voting.replan_at_us =
+            t->now_us + VOTING_RETRY; /* the retry, in case no set is decided */
+        p->digests = arena_alloc(&p->mem, sizeof(*p->digests));
     } else {
-        proposer_batch(k, t->state, &request);
+        proposer_take_batch(p, t->state, &request);
     }
-    request.ballot = k->ballot;
-    k->accepted = (struct ballot){0};
-    k->accepted_number = 0;
-    k->accepted_commits = 0;
-    k->too_many = k->merge_failed = false;
+    request.ballot = p->ballot;
+    p->accepted = (struct ballot){0};
+    p->accepted_seq = 0;
+    p->accepted_commits = 0;
+    p->too_many_rows = p->merge_failed = false;
     start_round(store, c, t, &request, PROPOSER_PREPARE);
 }
 
-static bool is_last_value_committed(const struct proposer *k)
+static bool is_last_value_committed(const struct proposer *p)
 {
-    bool own = ballot_compare(&k->accepted, &k->committed) == 0 &&
-               k->accepted_number == k->committed_number && k->committed_set == k->set;
+    bool own = ballot_compare(&p->accepted, &p->committed) == 0 &&
+               p->accepted_seq == p->committed_seq && p->committed_set == p->voter_set;
 
-    return own || k->accepted_commits >= proposer_needed(k) || k->records_n == 0;
+    return own || p->accepted_commits >= proposer_quorum_size(p) || p->records_n == 0;
 }
 
 /* Computes the value to propose in p->records. Returns false if there is nothing to write. */
 static bool choose_value(struct key_store *store, struct context *c, struct turn *t)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
 
-    k->records_n = 0;
-    if (!k->changes_voters)
+    p->records_n = 0;
+    if (!p->changes_voters)
         return proposer_decide(store, c, t);
-    k->records = arena_array(&k->mem, 1, sizeof(*k->records));
-    k->records_n = voting_draft(store, c, t, k->count,
-                                k->min_responses ? k->min_responses : proposer_needed(k), &k->mem,
-                                &k->records[0]);
-    return k->records_n > 0;
+    p->records = arena_array(&p->mem, 1, sizeof(*p->records));
+    p->records_n = voting_draft_set(store, c, t, p->digests,
+                                    p->min_responses ? p->min_responses : proposer_quorum_size(p),
+                                    &p->mem, &p->records[0]);
+    return p->records_n > 0;
 }
 
-static void after_prepare(struct key_store *store, struct context *c, struct turn *t)
+static void finish_prepare(struct key_store *store, struct context *c, struct turn *t)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
 
-    if (k->set != c->catalog.voters.stamp) { /* the voter set has changed meanwhile */
-        requeue_batch(k);
-        become_idle(k);
+    if (p->voter_set != c->catalog.voters.stamp) { /* the voter set has changed meanwhile */
+        requeue_batch(p);
+        become_idle(p);
         return;
     }
-    bool unfinished = !k->merge_failed && !is_last_value_committed(k);
+    bool unfinished = !p->merge_failed && !is_last_value_committed(p);
 
-    if (k->merge_failed || (unfinished && !proposer_adopt(k, t))) {
-        k->refusals += k->batch_n;
+    if (p->merge_failed || (unfinished && !proposer_adopt(p, t))) {
+        p->refusals += p->batch_n;
         fail_all(
-            t, k->batch, &k->batch_n, FAIL_CODE_NOT_READY,
+            t, p->batch, &p->batch_n, FAIL_CODE_NOT_READY,
             "the host that coordinates keys cannot accept the state of other hosts (is its clock right?): nothing was changed");
-        become_idle(k);
+        become_idle(p);
         return;
     }
     if (unfinished) { /* complete the unfinished value first, then retry the batch */
-        requeue_batch(k);
-        if (k->changes_voters)
-            store->voting.at_us = KITH_NEVER;
-        k->changes_voters = false;
-        k->adoptions++;
-        k->number++;
+        requeue_batch(p);
+        if (p->changes_voters)
+            store->voting.replan_at_us = KITH_NEVER;
+        p->changes_voters = false;
+        p->adoptions++;
+        p->sequence++;
         send_value(store, c, t, PROPOSER_ACCEPT);
         return;
     }
     if (!choose_value(store, c, t)) {
-        become_idle(k);
+        become_idle(p);
         return;
     }
-    k->number++;
+    p->sequence++;
     send_value(store, c, t, PROPOSER_ACCEPT);
 }
 
 /* The value is decided. A majority has it on disk, so clients need not wait for this host to store the rows. */
-static void after_accept(struct key_store *store, struct context *c, struct turn *t)
+static void finish_accept(struct key_store *store, struct context *c, struct turn *t)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
 
     proposer_reply_batch(store, t);
-    for (uint32_t i = 0; i < k->records_n; i++)
-        (void)state_commit_draft(t->state, k->records[i]);
-    acceptor_read_set(c, t);
-    for (uint32_t i = 0; i < k->batch_n; i++)
-        drop_request(&k->batch[i]);
-    k->batch_n = 0;
-    k->decisions += !k->changes_voters;
+    for (uint32_t i = 0; i < p->records_n; i++)
+        (void)state_commit_draft(t->state, p->records[i]);
+    acceptor_reload_voters(c, t);
+    for (uint32_t i = 0; i < p->batch_n; i++)
+        drop_request(&p->batch[i]);
+    p->batch_n = 0;
+    p->decisions += !p->changes_voters;
     send_value(store, c, t, PROPOSER_COMMIT);
 }
 
-static void after_commit(struct proposer *k)
+static void finish_commit(struct proposer *p)
 {
-    k->committed_set = k->set;
-    k->committed = k->ballot;
-    k->committed_number = k->number;
-    become_idle(k);
+    p->committed_set = p->voter_set;
+    p->committed = p->ballot;
+    p->committed_seq = p->sequence;
+    become_idle(p);
 }
 
 static void finish_round(struct key_store *store, struct context *c, struct turn *t)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
 
-    switch (k->phase) {
+    switch (p->phase) {
     case PROPOSER_PREPARE:
-        after_prepare(store, c, t);
+        finish_prepare(store, c, t);
         break;
     case PROPOSER_ACCEPT:
-        after_accept(store, c, t);
+        finish_accept(store, c, t);
         break;
     default:
-        after_commit(k);
+        finish_commit(p);
     }
-    c->keys_dirty = true;
+    c->kv_dirty = true;
 }
 
 /* ---- responses ---- */
 
 /* In a response, `held` means accepted and `shown` means committed. */
-static void copy_accepted(struct proposer *k, const struct keys_told *response)
+static void copy_accepted(struct proposer *p, const struct keys_told *response)
 {
-    k->records = arena_array(&k->mem, response->held_records_n, sizeof(*k->records));
-    k->records_n = response->held_records_n;
+    p->records = arena_array(&p->mem, response->held_records_n, sizeof(*p->records));
+    p->records_n = response->held_records_n;
     for (uint32_t i = 0; i < response->held_records_n; i++)
-        k->records[i] = arena_bytes(&k->mem, response->held_records[i]);
+        p->records[i] = arena_bytes(&p->mem, response->held_records[i]);
 }
 
-static void apply_promise(struct proposer *k, struct turn *t, const struct keys_told *response)
+static void apply_promise(struct proposer *p, struct turn *t, const struct keys_told *response)
 {
-    int order = ballot_compare(&response->held, &k->accepted);
+    int order = ballot_compare(&response->held, &p->accepted);
 
     if (order == 0)
-        order = response->number < k->accepted_number ? -1 : response->number > k->accepted_number;
+        order = response->number < p->accepted_seq ? -1 : response->number > p->accepted_seq;
     if (order > 0) {
-        k->accepted = response->held;
-        k->accepted_number = response->number;
-        k->accepted_commits = 0;
-        copy_accepted(k, response);
+        p->accepted = response->held;
+        p->accepted_seq = response->number;
+        p->accepted_commits = 0;
+        copy_accepted(p, response);
     }
     if (order >= 0)
-        k->accepted_commits += response->shown;
+        p->accepted_commits += response->shown;
     for (uint32_t i = 0; i < response->records_n; i++) {
         int r = state_merge(t->state, response->records[i]);
 
-        k->merge_failed = k->merge_failed || (r != STATE_DONE && r != STATE_OLD);
+        p->merge_failed = p->merge_failed || (r != STATE_DONE && r != STATE_OLD);
     }
-    k->too_many = k->too_many || response->too_many;
-    proposer_note_vetoes(k, response);
-    if (k->changes_voters)
-        voting_count_digests(k->count, response);
+    p->too_many_rows = p->too_many_rows || response->too_many;
+    proposer_note_vetoes(p, response);
+    if (p->changes_voters)
+        voting_count_digests(p->digests, response);
 }
 
 /* The voter has promised a higher ballot, or uses another voter set. */
 static void apply_refusal(struct key_store *store, struct context *c, struct turn *t,
                           const struct keys_told *response)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
 
-    k->refused_n++;
-    acceptor_learn_set(c, t, response->voters);
-    if (k->set != c->catalog.voters.stamp && k->phase == PROPOSER_PREPARE) {
-        requeue_batch(k); /* retry with the new set */
-        become_idle(k);
+    p->refused_n++;
+    acceptor_learn_voters(c, t, response->voters);
+    if (p->voter_set != c->catalog.voters.stamp && p->phase == PROPOSER_PREPARE) {
+        requeue_batch(p); /* retry with the new set */
+        become_idle(p);
         return;
     }
-    if (response->promised.round > k->round)
-        k->round = response->promised.round;
-    if (k->phase == PROPOSER_PREPARE)
+    if (response->promised.round > p->round)
+        p->round = response->promised.round;
+    if (p->phase == PROPOSER_PREPARE)
         back_off(store, t);
     else
-        k->ballot_valid =
+        p->ballot_valid =
             false; /* this decision may still succeed, but the next needs a new ballot */
 }
 
 static void apply_response(struct key_store *store, struct context *c, struct turn *t,
                            const struct keys_told *response)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
 
-    if (k->set && !response->set) /* from an earlier version without voter sets */
+    if (p->voter_set && !response->set) /* from an earlier version without voter sets */
         return;
-    if (response->members > k->voters_n)
-        k->voters_n = response->members;
+    if (response->members > p->voters_n)
+        p->voters_n = response->members;
     if (response->refused) {
         apply_refusal(store, c, t, response);
         return;
     }
-    k->answered_n++;
-    k->members_differ = k->members_differ ||
-                        (k->min_responses && response->members != quorum_of(&c->catalog).known);
-    if (k->phase == PROPOSER_PREPARE)
-        apply_promise(k, t, response);
+    p->answered_n++;
+    p->members_differ = p->members_differ ||
+                        (p->min_responses && response->members != quorum_of(&c->catalog).total);
+    if (p->phase == PROPOSER_PREPARE)
+        apply_promise(p, t, response);
 }
 
 void proposer_on_response(struct key_store *store, struct context *c, struct turn *t,
@@ -383,7 +385,7 @@ void proposer_on_response(struct key_store *store, struct context *c, struct tur
     if (keys_told_decode(&response, in->payload, &mem, &err) == 0 &&
         proposer_poll_record(&store->proposer, in)) {
         apply_response(store, c, t, &response);
-        c->keys_dirty = true;
+        c->kv_dirty = true;
     }
     arena_deinit(&mem);
 }
@@ -392,23 +394,23 @@ void proposer_on_response(struct key_store *store, struct context *c, struct tur
 
 static void handle_timeout(struct key_store *store, struct context *c, struct turn *t)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
     struct arena mem = {0};
 
-    switch (k->phase) {
+    switch (p->phase) {
     case PROPOSER_PREPARE:
-        k->refusals += k->batch_n;
-        fail_all(t, k->batch, &k->batch_n, FAIL_CODE_NO_MAJORITY,
+        p->refusals += p->batch_n;
+        fail_all(t, p->batch, &p->batch_n, FAIL_CODE_NO_MAJORITY,
                  quorum_describe(&mem, &c->catalog,
                                  "too few voters respond: ", "; nothing was changed"));
-        become_idle(k);
+        become_idle(p);
         break;
     case PROPOSER_ACCEPT:
         fail_unconfirmed(store, t);
         break;
     default:
         become_idle(
-            k); /* already decided; the next prepare checks whether a majority committed it */
+            p); /* already decided; the next prepare checks whether a majority committed it */
     }
     arena_deinit(&mem);
 }
@@ -416,32 +418,32 @@ static void handle_timeout(struct key_store *store, struct context *c, struct tu
 /* Fails the queued requests that have timed out, and all of them on the minority side of a partition. */
 static void expire_queue(struct key_store *store, struct context *c, struct turn *t)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
     struct arena mem = {0};
-    bool waits = voters_stage(&c->catalog) != FIRST_START_OVER; /* usually for milliseconds */
+    bool waits = voters_start_stage(&c->catalog) != FIRST_START_OVER; /* usually for milliseconds */
     uint32_t kept = 0;
 
-    if (k->queue_n && !waits && !quorum_has_majority(quorum_of(&c->catalog))) {
-        k->refusals += k->queue_n;
-        fail_all(t, k->queue, &k->queue_n, FAIL_CODE_NO_MAJORITY,
+    if (p->queue_n && !waits && !quorum_has_majority(quorum_of(&c->catalog))) {
+        p->refusals += p->queue_n;
+        fail_all(t, p->queue, &p->queue_n, FAIL_CODE_NO_MAJORITY,
                  quorum_describe(&mem, &c->catalog, "no majority: ", "; nothing was changed"));
     }
     /* A non-voter would not have its proposal on its own disk. */
-    if (k->queue_n && !voters_can_vote(&c->catalog, &c->self))
-        fail_all(t, k->queue, &k->queue_n, FAIL_CODE_NOT_READY,
+    if (p->queue_n && !voters_can_vote(&c->catalog, &c->self))
+        fail_all(t, p->queue, &p->queue_n, FAIL_CODE_NOT_READY,
                  "another host coordinates this now: try again");
-    for (uint32_t i = 0; i < k->queue_n; i++) {
+    for (uint32_t i = 0; i < p->queue_n; i++) {
         uint32_t one = 1;
 
-        if (k->queue[i].until_us > t->now_us)
-            k->queue[kept++] = k->queue[i];
+        if (p->queue[i].deadline_us > t->now_us)
+            p->queue[kept++] = p->queue[i];
         else
             fail_all(
-                t, &k->queue[i], &one, FAIL_CODE_NO_MAJORITY,
+                t, &p->queue[i], &one, FAIL_CODE_NO_MAJORITY,
                 waits ? quorum_describe(&mem, &c->catalog, "no majority: ", "; nothing was changed")
                       : "it could not be decided in time: nothing was changed");
     }
-    k->queue_n = kept;
+    p->queue_n = kept;
     arena_deinit(&mem);
 }
 
@@ -449,72 +451,72 @@ static void expire_queue(struct key_store *store, struct context *c, struct turn
  * it succeeded. */
 static kith_time recovery_due_us(const struct key_store *store, const struct context *c)
 {
-    const struct proposer *k = &store->proposer;
-    const struct acceptor *h = &store->acceptor;
+    const struct proposer *p = &store->proposer;
+    const struct acceptor *acc = &store->acceptor;
 
-    if (h->committed || !h->records_n || k->phase != PROPOSER_IDLE || k->queue_n ||
+    if (acc->committed || !acc->records_n || p->phase != PROPOSER_IDLE || p->queue_n ||
         !control_keys_is_proposer(c))
         return KITH_NEVER;
-    return k->backoff_until_us > h->since_us + PROPOSER_RECOVER_AFTER
-               ? k->backoff_until_us
-               : h->since_us + PROPOSER_RECOVER_AFTER;
+    return p->backoff_until_us > acc->accepted_at_us + PROPOSER_RECOVER_AFTER
+               ? p->backoff_until_us
+               : acc->accepted_at_us + PROPOSER_RECOVER_AFTER;
 }
 
 /* A prepare with an empty batch finds the unfinished value and completes it. */
 static void recover_if_due(struct key_store *store, struct context *c, struct turn *t)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
 
     if (t->now_us < recovery_due_us(store, c))
         return;
-    k->backoff_until_us = t->now_us + PROPOSER_RECOVER_AFTER;
+    p->backoff_until_us = t->now_us + PROPOSER_RECOVER_AFTER;
     if (!quorum_has_majority(quorum_of(&c->catalog)))
         return;
-    ensure_queues(k, t);
+    ensure_queues(p, t);
     begin_prepare(store, c, t, /* changes_voters= */ false);
 }
 
 /* Starts the next decision. Returns false if none can start now, and lowers *at_us to when to call again. */
 static bool begin_next(struct key_store *store, struct context *c, struct turn *t, kith_time *at_us)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
     bool changes_voters = voting_is_due(store, c, t, at_us);
 
-    if (k->phase != PROPOSER_IDLE || (!changes_voters && !k->queue_n))
+    if (p->phase != PROPOSER_IDLE || (!changes_voters && !p->queue_n))
         return false;
-    if (!changes_voters && voters_stage(&c->catalog) != FIRST_START_OVER) {
-        *at_us = kith_time_min(*at_us, k->queue[0].until_us);
-        return false;
-    }
-    if (t->now_us < k->backoff_until_us) {
-        *at_us = kith_time_min(*at_us, k->backoff_until_us);
+    if (!changes_voters && voters_start_stage(&c->catalog) != FIRST_START_OVER) {
+        *at_us = kith_time_min(*at_us, p->queue[0].deadline_us);
         return false;
     }
-    ensure_queues(k, t);
+    if (t->now_us < p->backoff_until_us) {
+        *at_us = kith_time_min(*at_us, p->backoff_until_us);
+        return false;
+    }
+    ensure_queues(p, t);
     begin_prepare(store, c, t, changes_voters);
     return true;
 }
 
-kith_time proposer_settle(struct key_store *store, struct context *c, struct turn *t)
+kith_time proposer_reconcile(struct key_store *store, struct context *c, struct turn *t)
 {
-    struct proposer *k = &store->proposer;
+    struct proposer *p = &store->proposer;
     kith_time at_us = KITH_NEVER;
 
     expire_queue(store, c, t);
     recover_if_due(store, c, t);
     do { /* a single voter completes all rounds without waiting */
-        while (k->phase != PROPOSER_IDLE && proposer_has_enough(k))
+        while (p->phase != PROPOSER_IDLE && proposer_has_quorum(p))
             finish_round(store, c, t);
     } while (begin_next(store, c, t, &at_us));
-    if (k->phase == PROPOSER_IDLE)
+    if (p->phase == PROPOSER_IDLE)
         return kith_time_min(at_us, recovery_due_us(store, c));
-    if (proposer_cannot_succeed(k))
+    if (proposer_cannot_succeed(p))
         fail_unconfirmed(store, t);
-    else if (t->now_us >= k->until_us)
+    else if (t->now_us >= p->deadline_us)
         handle_timeout(store, c, t);
-    else if (t->now_us >= k->asked_us + PROPOSER_RETRY)
+    else if (t->now_us >= p->sent_us + PROPOSER_RETRY)
         proposer_poll_send(store, c, t);
-    if (k->phase == PROPOSER_IDLE)
+    if (p->phase == PROPOSER_IDLE)
         return t->now_us; /* queued requests can start now */
-    return kith_time_min(k->until_us, k->asked_us + PROPOSER_RETRY);
+    return kith_time_min(p->deadline_us, p->sent_us + PROPOSER_RETRY);
 }

@@ -51,7 +51,7 @@ struct proposer_request {
     bool internal;        /* no client waits for a response */
     bool forwarded;       /* by another host */
     struct bytes payload; /* a change_keys, owned */
-    kith_time until_us;
+    kith_time deadline_us;
 };
 
 enum proposer_phase { PROPOSER_IDLE, PROPOSER_PREPARE, PROPOSER_ACCEPT, PROPOSER_COMMIT };
@@ -69,32 +69,32 @@ struct proposer {                           /* valid and idle when zeroed */
     struct ballot ballot, committed;
     uint64_t committed_set; /* the voter set under which a majority last committed a value */
     /* Sequence numbers, within a ballot, of the last value proposed and the last that a majority committed. */
-    uint64_t number, committed_number;
+    uint64_t sequence, committed_seq;
     uint64_t round;       /* the highest round seen */
     uint64_t correlation; /* of this phase's requests */
     struct buf request;
     struct proposer_member *members; /* owned */
     uint32_t members_n, answered_n, refused_n, voters_n;
-    uint64_t set;               /* stamp of the voter set that this phase uses; 0: there is none */
-    bool changes_voters;        /* the value being decided is the next voter set */
-    uint32_t min_responses;     /* for the first voter set: all live members; otherwise 0 */
-    bool members_differ;        /* for the first voter set: a responder has another member count */
-    struct voting_count *count; /* in mem */
-    struct ballot accepted;     /* the highest accepted ballot in the prepare responses */
-    uint64_t accepted_number;
+    uint64_t voter_set;     /* stamp of the voter set that this phase uses; 0: there is none */
+    bool changes_voters;    /* the value being decided is the next voter set */
+    uint32_t min_responses; /* for the first voter set: all live members; otherwise 0 */
+    bool members_differ;    /* for the first voter set: a responder has another member count */
+    struct voting_count *digests; /* in mem */
+    struct ballot accepted;       /* the highest accepted ballot in the prepare responses */
+    uint64_t accepted_seq;
     uint32_t accepted_commits; /* responders that have committed that value */
-    bool too_many;
+    bool too_many_rows;
     bool merge_failed;     /* a responder's row could not be merged, because a clock is wrong */
     struct bytes *records; /* in mem: the accepted value found, then the value to propose */
     uint32_t records_n;
     struct proposer_work *work; /* in mem */
     struct arena mem;
     uint64_t token; /* requests are sent only after this local write is on disk */
-    kith_time asked_us, until_us, backoff_until_us;
+    kith_time sent_us, deadline_us, backoff_until_us;
     uint64_t decisions, refusals, adoptions; /* counters for `kith info` */
 };
 
-void proposer_deinit(struct proposer *k);
+void proposer_deinit(struct proposer *p);
 
 /* Queues a copy of a change_keys request, which is answered later. `in` is NULL if no response is needed. */
 void proposer_submit(struct key_store *store, struct context *c, struct turn *t,
@@ -103,6 +103,6 @@ void proposer_submit(struct key_store *store, struct context *c, struct turn *t,
 void proposer_on_response(struct key_store *store, struct context *c, struct turn *t,
                           const struct incoming *in);
 /* Advances the current decision and starts the next. Returns when to call again. */
-kith_time proposer_settle(struct key_store *store, struct context *c, struct turn *t);
+kith_time proposer_reconcile(struct key_store *store, struct context *c, struct turn *t);
 
 #endif

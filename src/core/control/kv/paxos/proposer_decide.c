@@ -63,18 +63,18 @@ static bool is_release(const struct change_keys *request)
     return request->ops_n == 1 && request->ops[0].kind == KEY_OP_KIND_END_LOCK;
 }
 
-static void add_ending_sessions(struct proposer *k, struct keys_ask *prepare)
+static void add_ending_sessions(struct proposer *p, struct keys_ask *prepare)
 {
-    struct proposer_work *work = k->work;
+    struct proposer_work *work = p->work;
     struct bytes *records = NULL;
 
-    for (uint32_t i = 0; i < k->batch_n; i++) {
+    for (uint32_t i = 0; i < p->batch_n; i++) {
         const struct change_keys *request = &work->requests[i];
 
         if (!is_release(request) || !request->strict)
             continue;
         if (!records)
-            records = arena_array(&k->mem, (size_t)ENDING_RECORDS * k->batch_n, sizeof(*records));
+            records = arena_array(&p->mem, (size_t)ENDING_RECORDS * p->batch_n, sizeof(*records));
         work->ending[work->ending_n++] = request->ops[0].session;
         for (uint32_t j = 0; j < request->records_n && j < ENDING_RECORDS; j++)
             records[prepare->records_n++] = request->records[j];
@@ -84,12 +84,12 @@ static void add_ending_sessions(struct proposer *k, struct keys_ask *prepare)
     prepare->ending_n = work->ending_n;
 }
 
-void proposer_note_vetoes(struct proposer *k, const struct keys_told *response)
+void proposer_note_vetoes(struct proposer *p, const struct keys_told *response)
 {
-    for (uint32_t i = 0; k->work && i < k->work->ending_n; i++) {
+    for (uint32_t i = 0; p->work && i < p->work->ending_n; i++) {
         for (uint32_t j = 0; j < response->kept_n; j++)
-            k->work->vetoed[i] =
-                k->work->vetoed[i] || ulid_equal(&k->work->ending[i], &response->kept[j]);
+            p->work->vetoed[i] =
+                p->work->vetoed[i] || ulid_equal(&p->work->ending[i], &response->kept[j]);
     }
 }
 
@@ -104,22 +104,22 @@ static bool is_vetoed(const struct proposer_work *work, const struct change_keys
 
 struct batch_size {
     uint32_t ops;
-    size_t bytes; /* of requests */
-    size_t rows;  /* bytes of the rows that they touch */
+    size_t bytes;     /* of requests */
+    size_t row_bytes; /* bytes of the rows that they touch */
     bool tree;
 };
 
 static struct batch_size measure_request(const struct state *state,
                                          const struct change_keys *request, size_t bytes)
 {
-    struct batch_size l = {.ops = request->ops_n, .bytes = bytes, .tree = has_tree(request)};
+    struct batch_size size = {.ops = request->ops_n, .bytes = bytes, .tree = has_tree(request)};
 
     for (uint32_t i = 0; i < request->ops_n; i++) {
-        const struct row *row = state_held(state, TABLE_ID_KEY, request->ops[i].key);
+        const struct row *row = state_get_any(state, TABLE_ID_KEY, request->ops[i].key);
 
-        l.rows += row ? row->record.len : 0;
+        size.row_bytes += row ? row->record.len : 0;
     }
-    return l;
+    return size;
 }
 
 /* Whether the next request can join the batch. */
@@ -129,24 +129,24 @@ static bool fits_batch(const struct batch_size *all, const struct batch_size *ne
         return true;
     return !all->tree && !next->tree && all->ops + next->ops <= PROPOSER_BATCH_OPS &&
            all->bytes + next->bytes <= PROPOSER_BATCH_BYTES &&
-           all->rows + next->rows <= PROPOSER_READ_BYTES;
+           all->row_bytes + next->row_bytes <= PROPOSER_READ_BYTES;
 }
 
-void proposer_batch(struct proposer *k, const struct state *state, struct keys_ask *prepare)
+void proposer_take_batch(struct proposer *p, const struct state *state, struct keys_ask *prepare)
 {
-    struct proposer_work *work = arena_alloc(&k->mem, sizeof(*work));
-    struct bytes *keys = arena_array(&k->mem, PROPOSER_BATCH_OPS, sizeof(*keys));
-    struct bytes *trees = arena_array(&k->mem, PROPOSER_BATCH_OPS, sizeof(*trees));
+    struct proposer_work *work = arena_alloc(&p->mem, sizeof(*work));
+    struct bytes *keys = arena_array(&p->mem, PROPOSER_BATCH_OPS, sizeof(*keys));
+    struct bytes *trees = arena_array(&p->mem, PROPOSER_BATCH_OPS, sizeof(*trees));
     struct batch_size all = {0};
 
-    k->work = work;
-    work->requests = arena_array(&k->mem, k->queue_n, sizeof(*work->requests));
-    while (k->batch_n < k->queue_n) {
-        struct change_keys *request = &work->requests[k->batch_n];
-        struct bytes payload = k->queue[k->batch_n].payload;
+    p->work = work;
+    work->requests = arena_array(&p->mem, p->queue_n, sizeof(*work->requests));
+    while (p->batch_n < p->queue_n) {
+        struct change_keys *request = &work->requests[p->batch_n];
+        struct bytes payload = p->queue[p->batch_n].payload;
         struct wire_error err;
 
-        if (change_keys_decode(request, payload, &k->mem, &err))
+        if (change_keys_decode(request, payload, &p->mem, &err))
             *request = (struct change_keys){0};
         struct batch_size next = measure_request(state, request, payload.len);
 
@@ -155,16 +155,16 @@ void proposer_batch(struct proposer *k, const struct state *state, struct keys_a
         add_keys_to_read(prepare, keys, trees, request);
         all.ops += next.ops;
         all.bytes += next.bytes;
-        all.rows += next.rows;
+        all.row_bytes += next.row_bytes;
         all.tree = next.tree;
-        k->batch[k->batch_n] = k->queue[k->batch_n];
-        k->batch_n++;
+        p->batch[p->batch_n] = p->queue[p->batch_n];
+        p->batch_n++;
     }
-    k->queue_n -= k->batch_n;
-    memmove(k->queue, k->queue + k->batch_n, k->queue_n * sizeof(*k->queue));
+    p->queue_n -= p->batch_n;
+    memmove(p->queue, p->queue + p->batch_n, p->queue_n * sizeof(*p->queue));
     prepare->keys = keys;
     prepare->trees = trees;
-    add_ending_sessions(k, prepare);
+    add_ending_sessions(p, prepare);
 }
 
 /* ---- responses ---- */
@@ -193,8 +193,8 @@ static void send_response(struct turn *t, const struct proposer_request *r, enum
     buf_deinit(&out);
 }
 
-void proposer_fail_one(struct turn *t, uint64_t route, uint64_t correlation, bool forwarded,
-                       enum fail_code code, const char *text)
+void proposer_reply_error(struct turn *t, uint64_t route, uint64_t correlation, bool forwarded,
+                          enum fail_code code, const char *text)
 {
     struct proposer_request r = {
         .route = route, .correlation = correlation, .forwarded = forwarded};
@@ -206,16 +206,16 @@ void proposer_fail_one(struct turn *t, uint64_t route, uint64_t correlation, boo
     buf_deinit(&out);
 }
 
-static void fail_batch(struct proposer *k, struct turn *t, enum fail_code code, const char *text)
+static void fail_batch(struct proposer *p, struct turn *t, enum fail_code code, const char *text)
 {
-    for (uint32_t i = 0; i < k->batch_n; i++) {
-        const struct proposer_request *r = &k->batch[i];
+    for (uint32_t i = 0; i < p->batch_n; i++) {
+        const struct proposer_request *r = &p->batch[i];
 
         if (!r->internal)
-            proposer_fail_one(t, r->route, r->correlation, r->forwarded, code, text);
+            proposer_reply_error(t, r->route, r->correlation, r->forwarded, code, text);
         mem_free((void *)(uintptr_t)r->payload.data);
     }
-    k->batch_n = 0;
+    p->batch_n = 0;
 }
 
 static bool touches_key(const struct change_keys *request, struct bytes key)
@@ -229,38 +229,38 @@ static bool touches_key(const struct change_keys *request, struct bytes key)
     return false;
 }
 
-static void read_keys(struct proposer *k)
+static void read_keys(struct proposer *p)
 {
     struct record record;
     struct wire_error err;
 
-    k->work->keys = arena_array(&k->mem, k->records_n, sizeof(*k->work->keys));
-    for (uint32_t i = 0; i < k->records_n; i++) {
-        if (record_decode(&record, k->records[i], &k->mem, &err) == 0)
-            k->work->keys[i] = record.key;
+    p->work->keys = arena_array(&p->mem, p->records_n, sizeof(*p->work->keys));
+    for (uint32_t i = 0; i < p->records_n; i++) {
+        if (record_decode(&record, p->records[i], &p->mem, &err) == 0)
+            p->work->keys[i] = record.key;
     }
 }
 
 /* Adds the rows of the request's keys, so that the forwarding host has them before it answers the client. */
-static void add_records(struct proposer *k, const struct change_keys *request,
+static void add_records(struct proposer *p, const struct change_keys *request,
                         struct keys_changed *response)
 {
-    struct bytes *list = arena_array(&k->mem, k->records_n, sizeof(*list));
+    struct bytes *list = arena_array(&p->mem, p->records_n, sizeof(*list));
 
-    if (!k->work->keys && k->records_n)
-        read_keys(k);
-    for (uint32_t i = 0; i < k->records_n; i++) {
-        if (touches_key(request, k->work->keys[i]))
-            list[response->records_n++] = k->records[i];
+    if (!p->work->keys && p->records_n)
+        read_keys(p);
+    for (uint32_t i = 0; i < p->records_n; i++) {
+        if (touches_key(request, p->work->keys[i]))
+            list[response->records_n++] = p->records[i];
     }
     response->records = list;
 }
 
 static void reply_outcome(struct key_store *store, struct turn *t, uint32_t index)
 {
-    struct proposer *k = &store->proposer;
-    const struct keyops_outcome *outcome = &k->work->outcomes[index];
-    struct key_info *infos = arena_array(&k->mem, outcome->results_n, sizeof(*infos));
+    struct proposer *p = &store->proposer;
+    const struct keyops_outcome *outcome = &p->work->outcomes[index];
+    struct key_info *infos = arena_array(&p->mem, outcome->results_n, sizeof(*infos));
     struct keys_changed changed = {.done = outcome->errors_n == 0,
                                    .results = infos,
                                    .results_n = outcome->results_n,
@@ -269,15 +269,15 @@ static void reply_outcome(struct key_store *store, struct turn *t, uint32_t inde
     struct buf out = {0};
 
     for (uint32_t i = 0; i < outcome->results_n; i++)
-        infos[i] =
-            key_view_info(&k->work->ops.views[outcome->results[i].view], outcome->results[i].value);
-    if (k->batch[index].forwarded)
-        add_records(k, &k->work->requests[index], &changed);
+        infos[i] = key_view_info(&p->work->ops.views[outcome->results[i].view],
+                                 outcome->results[i].with_value);
+    if (p->batch[index].forwarded)
+        add_records(p, &p->work->requests[index], &changed);
     else
         changed.told = keyfeed_promise_next(store);
     keys_changed_encode(&out, &changed);
-    send_response(t, &k->batch[index], WIRE_KEYS_CHANGED, buf_bytes(&out),
-                  state_unstored(t->state));
+    send_response(t, &p->batch[index], WIRE_KEYS_CHANGED, buf_bytes(&out),
+                  state_unstored_token(t->state));
     buf_deinit(&out);
 }
 
@@ -295,7 +295,7 @@ static uint32_t count_changes(const struct keyops *o)
 
     for (uint32_t i = 0; i < o->views_n; i++)
         n += (uint32_t)o->views[i].changed + o->views[i].lock_changed +
-             grants_changed(o->views[i].grants);
+             grants_count_changes(o->views[i].grants);
     return n;
 }
 
@@ -303,19 +303,19 @@ enum disposition { REQUEST_REQUEUED, REQUEST_ANSWERED, REQUEST_WRITES };
 
 static enum disposition evaluate_request(struct key_store *store, struct turn *t, uint32_t index)
 {
-    struct proposer *k = &store->proposer;
-    struct proposer_work *work = k->work;
+    struct proposer *p = &store->proposer;
+    struct proposer_work *work = p->work;
     const struct change_keys *request = &work->requests[index];
     uint32_t before = count_changes(&work->ops);
 
-    if (keyops_touches(&work->ops, request->ops, request->ops_n))
+    if (keyops_has_conflict(&work->ops, request->ops, request->ops_n))
         return REQUEST_REQUEUED;
     if (is_vetoed(work, request))
         return REQUEST_ANSWERED; /* no client waits, and the release is proposed again later */
-    if (k->too_many) {
-        proposer_fail_one(t, k->batch[index].route, k->batch[index].correlation,
-                          k->batch[index].forwarded, FAIL_CODE_BAD_REQUEST,
-                          "these keys are too many, or too long, for one transaction");
+    if (p->too_many_rows) {
+        proposer_reply_error(t, p->batch[index].route, p->batch[index].correlation,
+                             p->batch[index].forwarded, FAIL_CODE_BAD_REQUEST,
+                             "these keys are too many, or too long, for one transaction");
         return REQUEST_ANSWERED;
     }
     for (uint32_t i = 0; i < request->records_n; i++)
@@ -329,33 +329,33 @@ static enum disposition evaluate_request(struct key_store *store, struct turn *t
 
 static void evaluate_batch(struct key_store *store, struct turn *t)
 {
-    struct proposer *k = &store->proposer;
-    struct proposer_work *work = k->work;
+    struct proposer *p = &store->proposer;
+    struct proposer_work *work = p->work;
     uint32_t kept = 0, later_n = 0;
-    struct proposer_request *later = arena_array(&k->mem, k->batch_n, sizeof(*later));
+    struct proposer_request *later = arena_array(&p->mem, p->batch_n, sizeof(*later));
 
-    for (uint32_t i = 0; i < k->batch_n; i++) {
+    for (uint32_t i = 0; i < p->batch_n; i++) {
         enum disposition result = evaluate_request(store, t, i);
 
         if (result == REQUEST_REQUEUED) {
-            later[later_n++] = k->batch[i];
+            later[later_n++] = p->batch[i];
         } else if (result == REQUEST_ANSWERED) {
-            mem_free((void *)(uintptr_t)k->batch[i].payload.data);
+            mem_free((void *)(uintptr_t)p->batch[i].payload.data);
         } else {
-            k->batch[kept] = k->batch[i];
+            p->batch[kept] = p->batch[i];
             work->requests[kept] = work->requests[i];
             work->outcomes[kept++] = work->outcomes[i];
         }
     }
-    k->batch_n = kept;
+    p->batch_n = kept;
     if (!later_n)
         return;
-    memmove(k->queue + later_n, k->queue, k->queue_n * sizeof(*k->queue));
-    memcpy(k->queue, later, later_n * sizeof(*later));
-    k->queue_n += later_n;
+    memmove(p->queue + later_n, p->queue, p->queue_n * sizeof(*p->queue));
+    memcpy(p->queue, later, later_n * sizeof(*later));
+    p->queue_n += later_n;
 }
 
-static size_t bytes_of_all(const struct bytes *list, uint32_t n)
+static size_t sum_lengths(const struct bytes *list, uint32_t n)
 {
     size_t bytes = 0;
 
@@ -366,24 +366,24 @@ static size_t bytes_of_all(const struct bytes *list, uint32_t n)
 
 bool proposer_decide(struct key_store *store, struct context *c, struct turn *t)
 {
-    struct proposer *k = &store->proposer;
-    struct proposer_work *work = k->work;
+    struct proposer *p = &store->proposer;
+    struct proposer_work *work = p->work;
 
-    work->ops = (struct keyops){.store = store, .context = c, .turn = t, .mem = &k->mem};
-    work->outcomes = arena_array(&k->mem, k->batch_n, sizeof(*work->outcomes));
+    work->ops = (struct keyops){.store = store, .context = c, .turn = t, .mem = &p->mem};
+    work->outcomes = arena_array(&p->mem, p->batch_n, sizeof(*work->outcomes));
     evaluate_batch(store, t);
-    if (!k->batch_n)
+    if (!p->batch_n)
         return false;
-    int r = keyops_draft(&work->ops, &k->records, &k->records_n);
+    int r = keyops_draft(&work->ops, &p->records, &p->records_n);
 
-    if (r == 0 && (k->records_n > KEYS_ASK_RECORDS_MAX_ITEMS ||
-                   bytes_of_all(k->records, k->records_n) > 2 * PROPOSER_BATCH_BYTES))
-        fail_batch(k, t, FAIL_CODE_BAD_REQUEST, "the transaction is too large");
+    if (r == 0 && (p->records_n > KEYS_ASK_RECORDS_MAX_ITEMS ||
+                   sum_lengths(p->records, p->records_n) > 2 * PROPOSER_BATCH_BYTES))
+        fail_batch(p, t, FAIL_CODE_BAD_REQUEST, "the transaction is too large");
     else if (r != 0)
         fail_batch(
-            k, t, FAIL_CODE_NOT_READY,
+            p, t, FAIL_CODE_NOT_READY,
             "the host that coordinates keys cannot write now (is its clock ahead?): try again");
-    return k->batch_n > 0;
+    return p->batch_n > 0;
 }
 
 /* Whether the record predates the last tombstone collection, and its key is absent here. */
@@ -394,8 +394,8 @@ static bool was_collected(struct turn *t, struct bytes bytes, struct arena *mem)
 
     if (record_decode(&record, bytes, mem, &err))
         return true;
-    return hlc_wall_us(record.version.minor) / KITH_MS <= state_collected(t->state) &&
-           !state_held(t->state, record.table, record.key);
+    return hlc_wall_us(record.version.minor) / KITH_MS <= state_collected_ms(t->state) &&
+           !state_get_any(t->state, record.table, record.key);
 }
 
 /* Redrafts the record with this host's clock. A deletion of a missing row becomes empty. Returns false if this host
@@ -416,20 +416,20 @@ static bool restamp_record(struct turn *t, struct bytes *bytes, struct arena *me
     return r == 0 || nothing;
 }
 
-bool proposer_adopt(struct proposer *k, struct turn *t)
+bool proposer_adopt(struct proposer *p, struct turn *t)
 {
     uint32_t kept = 0;
 
-    for (uint32_t i = 0; i < k->records_n; i++) {
-        struct bytes record = k->records[i];
+    for (uint32_t i = 0; i < p->records_n; i++) {
+        struct bytes record = p->records[i];
 
-        if (was_collected(t, record, &k->mem))
+        if (was_collected(t, record, &p->mem))
             continue;
-        if (state_is_ahead(t->state, record) && !restamp_record(t, &record, &k->mem))
+        if (state_is_record_ahead(t->state, record) && !restamp_record(t, &record, &p->mem))
             return false;
         if (record.len)
-            k->records[kept++] = record;
+            p->records[kept++] = record;
     }
-    k->records_n = kept;
+    p->records_n = kept;
     return true;
 }

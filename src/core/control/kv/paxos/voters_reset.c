@@ -18,12 +18,12 @@ static uint32_t list_alive(const struct context *c, const struct member *self, s
 {
     uint32_t n = 0;
 
-    ret[n++] = voting_voter(self);
+    ret[n++] = voting_make_voter(self);
     for (const struct member *m = members_first(c->catalog.members); m && n < VOTERS_MAX;
          m = members_next(c->catalog.members, m)) {
         if (m != self && m->state == MEMBER_STATE_ALIVE && m->row && !m->row->resigns &&
             m->row->feature >= FEATURE_VOTERS)
-            ret[n++] = voting_voter(m);
+            ret[n++] = voting_make_voter(m);
     }
     return n;
 }
@@ -88,7 +88,7 @@ static void reset_voter_set(struct context *c, struct turn *t, const struct inco
     effect_log(t->out, LOG_WARN_, "an operator overrode the majority: the voters are now %s",
                names);
     done_encode(&out, &done);
-    turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored(t->state));
+    turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
 }
 
@@ -100,7 +100,7 @@ void voters_reset_receive(struct context *c, struct turn *t, const struct incomi
     struct arena mem = {0};
 
     if (reset_voters_decode(&request, in->payload, &mem, &err))
-        reply_bad(t, in, &err);
+        reply_malformed(t, in, &err);
     else if (!self || !self->row)
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined its cluster yet");
     else if (quorum_has_majority(quorum_of(&c->catalog)))

@@ -8,7 +8,7 @@
 
 /* ---- the first set ---- */
 
-struct voter voting_voter(const struct member *m)
+struct voter voting_make_voter(const struct member *m)
 {
     return (struct voter){.node = m->id, .anew = m->row->anew, .store = m->row->store};
 }
@@ -17,7 +17,7 @@ struct voter voting_voter(const struct member *m)
  * knows that only single hosts have decided anything, so it may omit members. */
 static void plan_first_set(const struct context *c, struct voters *ret)
 {
-    bool founds = voters_stage(&c->catalog) == FIRST_START_MAY_FOUND;
+    bool founds = voters_start_stage(&c->catalog) == FIRST_START_MAY_FOUND;
     uint32_t alive = 0;
 
     ret->n = 0;
@@ -31,7 +31,7 @@ static void plan_first_set(const struct context *c, struct voters *ret)
             ret->n = 0;
             return;
         }
-        ret->list[ret->n++] = voting_voter(m);
+        ret->list[ret->n++] = voting_make_voter(m);
         alive += lives;
     }
     if (alive < 2)
@@ -40,14 +40,14 @@ static void plan_first_set(const struct context *c, struct voters *ret)
 
 /* ---- the next set ---- */
 
-struct away { /* the voters that have been down for at least down_limit_us */
+struct down_voters { /* the voters that have been down for at least down_limit_us */
     uint32_t n, longest;
     kith_time since_us; /* of the voter at index `longest` */
     kith_time at_us;    /* when the next voter reaches that limit */
 };
 
 /* Returns 0 if the node is alive or restarting. */
-static kith_time away_since(const struct context *c, const struct ulid *node)
+static kith_time down_since_us(const struct context *c, const struct ulid *node)
 {
     const struct member *m = members_get(c->catalog.members, node);
 
@@ -56,14 +56,14 @@ static kith_time away_since(const struct context *c, const struct ulid *node)
     return m->state == MEMBER_STATE_ALIVE || m->restarting ? 0 : m->changed_wall_us;
 }
 
-static struct away count_away(const struct context *c, const struct turn *t,
-                              const struct voters *set, kith_time away_us)
+static struct down_voters count_down_voters(const struct context *c, const struct turn *t,
+                                            const struct voters *set, kith_time down_limit_us)
 {
-    struct away ret = {.at_us = KITH_NEVER};
+    struct down_voters ret = {.at_us = KITH_NEVER};
 
     for (uint32_t i = 0; i < set->n; i++) {
-        kith_time since_us = away_since(c, &set->list[i].node);
-        kith_time left_us = since_us + away_us - t->wall_us;
+        kith_time since_us = down_since_us(c, &set->list[i].node);
+        kith_time left_us = since_us + down_limit_us - t->wall_us;
 
         if (since_us && left_us > 0)
             ret.at_us = kith_time_min(ret.at_us, t->now_us + left_us);
@@ -79,7 +79,7 @@ static struct away count_away(const struct context *c, const struct turn *t,
 
 /* Returns a live non-voter that can be added now, or NULL. Lowers *at_us to when one may qualify. */
 static const struct member *find_candidate(const struct context *c, const struct turn *t,
-                                           const struct voters *set, kith_time away_us,
+                                           const struct voters *set, kith_time down_limit_us,
                                            kith_time *at_us)
 {
     /* In a set of one, the existing voter is never a majority of the enlarged set, so it needs an exception. */
@@ -87,7 +87,7 @@ static const struct member *find_candidate(const struct context *c, const struct
 
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
-        kith_time left_us = m->changed_wall_us + away_us - t->wall_us;
+        kith_time left_us = m->changed_wall_us + down_limit_us - t->wall_us;
 
         if (m->state != MEMBER_STATE_ALIVE || m->forgotten || !m->row || m->row->resigns ||
             m->row->feature < FEATURE_VOTERS || voters_find(set, &m->id) < set->n)
@@ -107,7 +107,7 @@ static bool is_resigning(const struct context *c, const struct ulid *node)
 }
 
 /* Returns the index of a voter that will never vote again, else of one that resigns, else set->n. */
-static uint32_t find_gone(const struct context *c, const struct voters *set)
+static uint32_t find_departed_voter(const struct context *c, const struct voters *set)
 {
     uint32_t resigning = set->n;
 
@@ -121,28 +121,28 @@ static uint32_t find_gone(const struct context *c, const struct voters *set)
 }
 
 /* Computes the current set with one voter added or removed; n 0: no change. */
-static void plan_next_set(const struct context *c, const struct turn *t, kith_time away_us,
+static void plan_next_set(const struct context *c, const struct turn *t, kith_time down_limit_us,
                           struct voters *ret, kith_time *at_us)
 {
     ret->n = c->catalog.voters.n;
     memcpy(ret->list, c->catalog.voters.list, ret->n * sizeof(*ret->list));
-    uint32_t gone = find_gone(c, ret);
+    uint32_t gone = find_departed_voter(c, ret);
 
     if (gone < ret->n && ret->n > 1) {
         ret->list[gone] = ret->list[--ret->n];
         return;
     }
-    struct away away = count_away(c, t, ret, away_us);
-    const struct member *m = find_candidate(c, t, ret, away_us, &away.at_us);
+    struct down_voters down = count_down_voters(c, t, ret, down_limit_us);
+    const struct member *m = find_candidate(c, t, ret, down_limit_us, &down.at_us);
     bool full = ret->n == VOTERS_MAX;
 
     if (m && !full) {
-        ret->list[ret->n++] = voting_voter(m);
-    } else if (away.n > 0 && (away.n > 1 || ret->n % 2 == 0 || (m && full))) {
-        ret->list[away.longest] = ret->list[--ret->n];
+        ret->list[ret->n++] = voting_make_voter(m);
+    } else if (down.n > 0 && (down.n > 1 || ret->n % 2 == 0 || (m && full))) {
+        ret->list[down.longest] = ret->list[--ret->n];
     } else {
         ret->n = 0;
-        *at_us = away.at_us;
+        *at_us = down.at_us;
     }
 }
 
@@ -150,7 +150,7 @@ static void plan_next_set(const struct context *c, const struct turn *t, kith_ti
  * proposes that set. */
 static bool should_propose(const struct context *c, const struct turn *t)
 {
-    if (ulid_is_zero(&t->post->cluster) || voters_stage(&c->catalog) == FIRST_START_WAITS)
+    if (ulid_is_zero(&t->post->cluster) || voters_start_stage(&c->catalog) == FIRST_START_WAITS)
         return false;
     return control_keys_is_proposer(c) ||
            (!c->catalog.voters.stamp && t->ring && !key32_is_zero(&t->ring->secret));
@@ -160,30 +160,32 @@ bool voting_is_due(struct key_store *store, struct context *c, struct turn *t, k
 {
     struct voting *v = &store->voting;
 
-    if (!v->up_to_date || t->now_us >= v->at_us || v->next.stamp != c->catalog.voters.stamp) {
+    if (!v->up_to_date || t->now_us >= v->replan_at_us ||
+        v->next.stamp != c->catalog.voters.stamp) {
         if (!v->up_to_date) /* a member with equal digests may have lost its vote */
             memset(v->in_sync, 0, sizeof(v->in_sync));
         v->up_to_date = true;
-        v->at_us = KITH_NEVER;
+        v->replan_at_us = KITH_NEVER;
         v->next = (struct voters){.stamp = c->catalog.voters.stamp};
         if (!should_propose(c, t))
             return false;
         if (c->catalog.voters.stamp)
-            plan_next_set(c, t, v->away_us ? v->away_us : VOTING_AWAY, &v->next, &v->at_us);
+            plan_next_set(c, t, v->down_limit_us ? v->down_limit_us : VOTING_DOWN_LIMIT, &v->next,
+                          &v->replan_at_us);
         else
             plan_first_set(c, &v->next);
     }
-    *at_us = kith_time_min(*at_us, v->at_us);
-    if (v->next.n == 0 || v->at_us != KITH_NEVER)
+    *at_us = kith_time_min(*at_us, v->replan_at_us);
+    if (v->next.n == 0 || v->replan_at_us != KITH_NEVER)
         return false;
     struct quorum q = quorum_of(&c->catalog);
 
-    return q.alive > q.known / 2;
+    return q.alive > q.total / 2;
 }
 
-void voting_follow_stage(struct key_store *store, struct context *c)
+void voting_poll_stage(struct key_store *store, struct context *c)
 {
-    enum first_start_stage stage = voters_stage(&c->catalog);
+    enum first_start_stage stage = voters_start_stage(&c->catalog);
 
     if (stage == store->voting.stage)
         return;
@@ -192,10 +194,11 @@ void voting_follow_stage(struct key_store *store, struct context *c)
     c->dirty = true;
 }
 
-kith_time voting_resign(struct key_store *store, const struct context *c, const struct turn *t)
+kith_time voting_update_resigning(struct key_store *store, const struct context *c,
+                                  const struct turn *t)
 {
     const struct voters *set = &c->catalog.voters;
-    kith_time until_us = c->leaving_us + VOTING_RESIGN;
+    kith_time until_us = c->leaving_us + VOTING_RESIGN_TIMEOUT;
     bool listed = set->n > 1 && voters_find(set, &c->self) < set->n;
 
     /* If this host proposed its own removal, the others learn of the decision only from its last round. */
@@ -209,14 +212,14 @@ kith_time voting_resign(struct key_store *store, const struct context *c, const 
 
 void voting_count_digests(struct voting_count *count, const struct keys_told *response)
 {
-    bool first = count->same[0] == 0 && count->same[STATE_DIGESTS - 1] == 0;
+    bool first = count->matches[0] == 0 && count->matches[STATE_DIGESTS - 1] == 0;
 
     if (response->digests_n != STATE_DIGESTS)
         return;
     if (first)
         memcpy(count->own, response->digests, sizeof(count->own));
     for (uint32_t i = 0; i < STATE_DIGESTS; i++)
-        count->same[i] += response->digests[i] == count->own[i];
+        count->matches[i] += response->digests[i] == count->own[i];
 }
 
 static bool is_majority_in_sync(struct voting *v, const struct voting_count *count, uint32_t needed)
@@ -227,15 +230,15 @@ static bool is_majority_in_sync(struct voting *v, const struct voting_count *cou
         memset(v->in_sync, 0, sizeof(v->in_sync));
     v->in_sync_set = v->next.stamp;
     for (uint32_t i = 0; i < STATE_DIGESTS; i++) {
-        v->in_sync[i] = v->in_sync[i] || count->same[i] >= needed;
+        v->in_sync[i] = v->in_sync[i] || count->matches[i] >= needed;
         all = all && v->in_sync[i];
     }
     return all;
 }
 
-bool voting_draft(struct key_store *store, struct context *c, struct turn *t,
-                  const struct voting_count *count, uint32_t needed, struct arena *mem,
-                  struct bytes *ret)
+bool voting_draft_set(struct key_store *store, struct context *c, struct turn *t,
+                      const struct voting_count *count, uint32_t needed, struct arena *mem,
+                      struct bytes *ret)
 {
     struct voting *v = &store->voting;
     const struct voters *now = &c->catalog.voters;

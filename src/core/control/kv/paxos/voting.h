@@ -10,9 +10,9 @@
  *     remove   a voter that was forgotten or lost its data, since it can never vote again
  *     remove   a voter that resigns (`kith leave`), unless it is the last one. A shutdown is not a resignation
  *     add      a live host that has no vote, up to VOTERS_MAX. Immediately, if the others would still be a majority
- *              without it or the set has one voter; else after it has been alive for VOTING_AWAY
- *     remove   a voter that has been down for VOTING_AWAY, if the cluster can then lose one more host: two of an odd
- *              set, or one of an even set. So one dead voter of three, or of two, stays and helps when it returns
+ *              without it or the set has one voter; else after it has been alive for VOTING_DOWN_LIMIT
+ *     remove   a voter that has been down for VOTING_DOWN_LIMIT, if the cluster can then lose one more host: two of an
+ *              odd set, or one of an even set. So one dead voter of three, or of two, stays and helps when it returns
  *
  * A new set is decided like any other value (proposer.h), by a majority of the previous set, and differs from it by one
  * host. Two majorities never make conflicting decisions, for these reasons:
@@ -48,22 +48,23 @@
 
 /* How long a voter must be down, as seen by the proposer, before it is removed. Longer than a reboot of a large
  * server or an upgrade, and shorter than the usual interval when hosts are replaced one by one. */
-#define VOTING_AWAY  (15 * KITH_MIN)
-#define VOTING_RETRY (500 * KITH_MS) /* after a change could not be decided */
+#define VOTING_DOWN_LIMIT (15 * KITH_MIN)
+#define VOTING_RETRY      (500 * KITH_MS) /* after a change could not be decided */
 /* For each round of a change; short, since requests wait meanwhile. */
 #define VOTING_TIMEOUT (1 * KITH_SEC)
-#define VOTING_RESIGN  (10 * KITH_SEC) /* `kith leave` waits at most this long to be removed */
+#define VOTING_RESIGN_TIMEOUT                                                                      \
+    (10 * KITH_SEC) /* `kith leave` waits at most this long to be removed */
 
 struct context;
 struct key_store;
 struct keys_told;
 
-struct voting {           /* valid when zeroed */
-    kith_time away_us;    /* 0: VOTING_AWAY */
-    bool up_to_date;      /* no member has changed since `next` was computed */
-    kith_time at_us;      /* when to recompute `next`; KITH_NEVER: it can be proposed now */
-    struct voters next;   /* the desired successor of the set with this stamp; n 0: no change */
-    uint64_t in_sync_set; /* stamp of the set that `in_sync` refers to */
+struct voting {              /* valid when zeroed */
+    kith_time down_limit_us; /* 0: VOTING_DOWN_LIMIT */
+    bool up_to_date;         /* no member has changed since `next` was computed */
+    kith_time replan_at_us;  /* when to recompute `next`; KITH_NEVER: it can be proposed now */
+    struct voters next;      /* the desired successor of the set with this stamp; n 0: no change */
+    uint64_t in_sync_set;    /* stamp of the set that `in_sync` refers to */
     bool in_sync[STATE_DIGESTS];
     enum first_start_stage stage; /* as of the last check */
     bool resigning;               /* the daemon must not exit yet */
@@ -73,23 +74,25 @@ struct voting {           /* valid when zeroed */
 bool voting_is_due(struct key_store *store, struct context *c, struct turn *t, kith_time *at_us);
 
 /* Detects that the cluster's first start has reached another stage, which no row reports. */
-void voting_follow_stage(struct key_store *store, struct context *c);
+void voting_poll_stage(struct key_store *store, struct context *c);
 /* Updates `resigning`. Returns when to call it again. */
-kith_time voting_resign(struct key_store *store, const struct context *c, const struct turn *t);
+kith_time voting_update_resigning(struct key_store *store, const struct context *c,
+                                  const struct turn *t);
 /* The entry for a member that has a row. */
-struct voter voting_voter(const struct member *m);
+struct voter voting_make_voter(const struct member *m);
 
 /* Compares the digests in the prepare responses. This host's own response must come first. */
 struct voting_count {
     uint64_t own[STATE_DIGESTS];
-    uint32_t same[STATE_DIGESTS]; /* members whose digest equals this host's, including this host */
+    uint32_t
+        matches[STATE_DIGESTS]; /* members whose digest equals this host's, including this host */
 };
 void voting_count_digests(struct voting_count *count, const struct keys_told *response);
 
 /* Drafts the record of the next set, in mem. Returns false if no change is due, or some digest has not yet been
  * equal on `needed` members. */
-bool voting_draft(struct key_store *store, struct context *c, struct turn *t,
-                  const struct voting_count *count, uint32_t needed, struct arena *mem,
-                  struct bytes *ret);
+bool voting_draft_set(struct key_store *store, struct context *c, struct turn *t,
+                      const struct voting_count *count, uint32_t needed, struct arena *mem,
+                      struct bytes *ret);
 
 #endif

@@ -17,7 +17,7 @@ static struct async_call sent(void)
     struct call_plan first = async_call_plan(&e, plain, 0);
 
     assert_true(first.at_us == 0 && !first.failure);
-    async_call_sent(&e, S(0));
+    async_call_on_sent(&e, S(0));
     return e;
 }
 
@@ -27,7 +27,7 @@ static void is_sent_at(struct async_call *e, struct call_traits traits, kith_tim
 
     assert_null(plan.failure);
     assert_int_equal(plan.at_us, at_us);
-    async_call_sent(e, at_us);
+    async_call_on_sent(e, at_us);
 }
 
 static void fails_at(const struct async_call *e, struct call_traits traits, kith_time at_us,
@@ -58,10 +58,10 @@ static void call_that_kills_its_workers_is_abandoned(void **state)
     struct async_call e = sent();
 
     for (int i = 0; i < 4; i++) {
-        async_call_heartbeat(&e, /* queued= */ true, S(4 * i + 1));
+        async_call_on_heartbeat(&e, /* queued= */ true, S(4 * i + 1));
         is_sent_at(&e, idempotent, S(4 * i + 4));
     }
-    async_call_heartbeat(&e, /* queued= */ true, S(17));
+    async_call_on_heartbeat(&e, /* queued= */ true, S(17));
     fails_at(&e, idempotent, S(27), "is gone");
 }
 
@@ -72,7 +72,7 @@ static void a_plain_call_is_never_sent_twice(void **state)
 
     fails_at(&e, plain, S(10), "has accepted it");
     fails_at(&e, foreign, S(30), "before the timeout");
-    async_call_heartbeat(&e, /* queued= */ false, S(5));
+    async_call_on_heartbeat(&e, /* queued= */ false, S(5));
     fails_at(&e, plain, S(15), "may have completed");
     fails_at(&e, foreign, S(15), "may have completed");
 }
@@ -84,7 +84,7 @@ static void timeout_does_not_run_while_the_call_is_queued(void **state)
 
     for (int s = 0; s <= 230; s++) {
         assert_true(async_call_plan(&e, idempotent, 0).at_us > S(s));
-        async_call_heartbeat(&e, /* queued= */ s <= 200, S(s));
+        async_call_on_heartbeat(&e, /* queued= */ s <= 200, S(s));
     }
     fails_at(&e, idempotent, S(232), "before the timeout");
 }
@@ -109,7 +109,7 @@ static kith_time is_turned_away(void (*how)(struct async_call *, kith_time))
     while (!plan.failure && plan.at_us < S(60)) {
         how(&e, plan.at_us);
         plan = async_call_plan(&e, plain, 0);
-        async_call_sent(&e, plan.at_us);
+        async_call_on_sent(&e, plan.at_us);
     }
     assert_true(!plan.failure || strstr(plan.failure, "was not run"));
     return plan.failure ? plan.at_us : KITH_NEVER;
@@ -118,8 +118,8 @@ static kith_time is_turned_away(void (*how)(struct async_call *, kith_time))
 static void unexecuted_call_is_retried(void **state)
 {
     (void)state;
-    assert_in_range(is_turned_away(async_call_no_responders), S(10), S(11));
-    assert_true(is_turned_away(async_call_returned) == KITH_NEVER);
+    assert_in_range(is_turned_away(async_call_on_no_responders), S(10), S(11));
+    assert_true(is_turned_away(async_call_on_returned) == KITH_NEVER);
 }
 
 int main(void)

@@ -51,7 +51,7 @@ static size_t expect_next(struct call_graph *g, const char *function, const char
     assert_string_equal(step.function, function);
     assert_true(json_equal((json_t *)(uintptr_t)step.arguments, wanted));
     json_decref(wanted);
-    return step.number;
+    return step.index;
 }
 
 static void expect_none(struct call_graph *g)
@@ -66,7 +66,7 @@ static void expect_answer(struct call_graph *g, const char *text)
     json_t *answer = call_graph_response(g), *wanted = parse(text);
     char *is = json_dumps(answer, 0);
 
-    assert_true(call_graph_ended(g));
+    assert_true(call_graph_is_finished(g));
     if (!json_equal(answer, wanted))
         fail_msg("%s", is);
     free(is);
@@ -85,13 +85,13 @@ static void a_call_is_made_once_its_inputs_are_there(void **state)
     size_t tea = expect_next(g, "s.price", "1"), cup = expect_next(g, "s.price", "2");
 
     expect_none(g);
-    call_graph_done(g, cup, parse("{'net': [3, 4]}"));
+    call_graph_on_result(g, cup, parse("{'net': [3, 4]}"));
     expect_none(g);
-    call_graph_done(g, tea, parse("5"));
+    call_graph_on_result(g, tea, parse("5"));
     size_t all = expect_next(g, "s.sum", "{'of': [5, {'x': 4}]}");
 
-    assert_false(call_graph_ended(g));
-    call_graph_done(g, all, parse("9"));
+    assert_false(call_graph_is_finished(g));
+    call_graph_on_result(g, all, parse("9"));
     expect_answer(g, "{'results': {'all': 9}}");
 }
 
@@ -101,8 +101,8 @@ static void unconsumed_results_are_returned(void **state)
     struct call_graph *g =
         graph_of("{'calls': [{'id': 'a', 'call': 's.f'}, {'id': 'b', 'call': 's.f'}]}");
 
-    call_graph_done(g, expect_next(g, "s.f", "{}"), parse("null"));
-    call_graph_done(g, expect_next(g, "s.f", "{}"), parse("[]"));
+    call_graph_on_result(g, expect_next(g, "s.f", "{}"), parse("null"));
+    call_graph_on_result(g, expect_next(g, "s.f", "{}"), parse("[]"));
     expect_answer(g, "{'results': {'a': null, 'b': []}}");
 }
 
@@ -113,8 +113,8 @@ static void literals_are_not_treated_as_references(void **state)
         graph_of("{'calls': [{'id': 'tea', 'call': 's.f', 'with': {'sku': 'tea', 'cup': 'cup'}},"
                  "{'id': 'cup', 'call': 's.f', 'with': {'$literal': {'$result': 'tea'}}}]}");
 
-    call_graph_done(g, expect_next(g, "s.f", "{'sku': 'tea', 'cup': 'cup'}"), parse("1"));
-    call_graph_done(g, expect_next(g, "s.f", "{'$result': 'tea'}"), parse("2"));
+    call_graph_on_result(g, expect_next(g, "s.f", "{'sku': 'tea', 'cup': 'cup'}"), parse("1"));
+    call_graph_on_result(g, expect_next(g, "s.f", "{'$result': 'tea'}"), parse("2"));
     expect_answer(g, "{'results': {'tea': 1, 'cup': 2}}");
 }
 
@@ -128,13 +128,13 @@ static void failure_skips_dependent_calls(void **state)
         "{'id': 'd', 'call': 's.d', 'with': {'$result': 'c'}}, {'id': 'e', 'call': 's.e', 'with': {'$result': 'b'}}]}");
     size_t a = expect_next(g, "s.a", "{}"), b = expect_next(g, "s.b", "{}");
 
-    call_graph_failed(g, a, "no power");
+    call_graph_on_failure(g, a, "no power");
     expect_none(g);
-    call_graph_done(g, b, parse("1"));
+    call_graph_on_result(g, b, parse("1"));
     size_t e = expect_next(g, "s.e", "1");
 
     expect_none(g);
-    call_graph_failed(g, e, "late");
+    call_graph_on_failure(g, e, "late");
     expect_answer(g, "{'results': {}, 'failed': {'a': 'no power', 'e': 'late'},"
                      "'skipped': {'c': 'a failed', 'd': 'c was skipped'}}");
 }
@@ -146,7 +146,7 @@ static void reference_to_a_missing_field_fails_the_call(void **state)
         graph_of("{'calls': [{'id': 'a', 'call': 's.a'},"
                  "{'id': 'b', 'call': 's.b', 'with': {'$result': 'a', 'at': '/x'}}]}");
 
-    call_graph_done(g, expect_next(g, "s.a", "{}"), parse("{'y': 1}"));
+    call_graph_on_result(g, expect_next(g, "s.a", "{}"), parse("{'y': 1}"));
     expect_none(g);
     expect_answer(g, "{'results': {'a': {'y': 1}}, 'failed': {'b': 'the result of a has no /x'}}");
 }
@@ -183,8 +183,8 @@ static void a_long_chain_ends(void **state)
     buf_str(&text, "]}");
     struct call_graph *g = graph_of(buf_cstr(&text));
 
-    call_graph_failed(g, expect_next(g, "s.f", "{}"), "no");
-    assert_true(call_graph_ended(g));
+    call_graph_on_failure(g, expect_next(g, "s.f", "{}"), "no");
+    assert_true(call_graph_is_finished(g));
     call_graph_free(g);
     buf_deinit(&text);
 }

@@ -15,7 +15,7 @@ void rule_fixture_init(struct rule_fixture *t, const struct rule_text *text, uin
     struct rule_error error;
 
     *t = (struct rule_fixture){0};
-    if (rule_prepare(&t->rule, text, &t->mem, &error))
+    if (rule_compile(&t->rule, text, &t->mem, &error))
         fail_msg("%s, %zu: %s", error.key, error.at, error.why);
     t->run = rule_run_new(&t->rule, sources, t->now_ms, emit, t);
 }
@@ -40,7 +40,7 @@ void rule_fixture_advance(struct rule_fixture *t, int64_t ms)
 {
     int64_t end = t->now_ms + ms, due;
 
-    while ((due = rule_run_due(t->run, t->now_ms)) <= end) {
+    while ((due = rule_run_deadline(t->run, t->now_ms)) <= end) {
         t->now_ms = due;
         rule_run_tick(t->run, due);
     }

@@ -104,7 +104,7 @@ static void test_numbers_agree_with_integers(void **state)
         assert_int_equal(decimal_compare(x, decimal_round(y, 9)), (a > b) - (a < b));
         assert_true(decimal_multiply(&product, x, y));
         assert_int_equal(decimal_compare(product, (struct decimal){a * b, -8}), 0);
-        assert_int_equal(decimal_whole(&whole, x), true);
+        assert_int_equal(decimal_to_int(&whole, x), true);
         assert_int_equal(whole, a / 10000);
         if (!b)
             continue;

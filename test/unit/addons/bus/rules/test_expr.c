@@ -25,15 +25,16 @@ static void eval(struct buf *out, const char *text)
     if (expr_parse(&e, bytes_str(text), &scope, &error)) {
         buf_printf(out, "%zu: %s", error.at + 1, error.why);
     } else {
-        assert_true(json_pick(fields, scope.fields, scope.fields_n, bytes_str(message), &mem));
-        uint32_t subject = expr_find(&scope, "@subject");
+        assert_true(
+            json_pick_fields(fields, scope.fields, scope.fields_n, bytes_str(message), &mem));
+        uint32_t subject = expr_find_meta(&scope, "@subject");
 
         if (subject != UINT32_MAX)
             fields[subject] = value_text(bytes_str("shop.order.17"));
-        struct value v = expr_value(e, fields, NULL, &mem);
+        struct value v = expr_eval(e, fields, NULL, &mem);
 
         value_write(out, &v);
-        assert_int_equal(expr_true(e, fields, &mem), v.kind == VALUE_BOOL && v.truth);
+        assert_int_equal(expr_is_true(e, fields, &mem), v.kind == VALUE_BOOL && v.truth);
     }
     arena_deinit(&mem);
 }
@@ -171,7 +172,7 @@ static void test_time_is_bounded(void **state)
         expr_parse(&e, bytes_str("part in all or all like '*a*ab*aab*c'"), &scope, &error), 0);
     fields[0] = value_text(bytes_of(text, size / 2));
     fields[1] = value_text(bytes_of(text + size / 2, size / 2));
-    assert_false(expr_true(e, fields, &mem));
+    assert_false(expr_is_true(e, fields, &mem));
     assert_true(clock() - before < CLOCKS_PER_SEC);
     arena_deinit(&mem);
 }

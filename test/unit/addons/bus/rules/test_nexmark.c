@@ -28,7 +28,7 @@ static size_t sort_lines(char *text, char **lines, size_t max)
 /* A cell as rules have it: times are milliseconds, numbers have no zeros behind. */
 static void put_cell(struct buf *out, struct bytes cell)
 {
-    struct value v = value_text(cell), time = expr_time(&v);
+    struct value v = value_text(cell), time = expr_to_time(&v);
 
     if (time.kind == VALUE_NUMBER)
         v = time;

@@ -13,7 +13,7 @@ static void refused(struct rule_text text, const char *wanted)
     struct rule rule;
     char got[200] = "nothing is wrong";
 
-    if (rule_prepare(&rule, &text, &mem, &error))
+    if (rule_compile(&rule, &text, &mem, &error))
         snprintf(got, sizeof(got), "%s:%zu: %s", error.key, error.at, error.why);
     assert_string_equal(got, wanted);
     arena_deinit(&mem);

@@ -33,15 +33,15 @@ static void test_fields(void **state)
         " {\"x\": [{}, [ ], {\"id\": 3}], \"id\": 1.50, \"order\": {\"lines\": [1, {\"a\" : 2}], \"total\":-3e1},"
         "\"na\\\"me\": \"\\u00e4\\ud83d\\ude00\\n\\ud800\", \"no\": true, \"id\": \"last\"}\n");
 
-    assert_true(json_pick(v, fields, 6, text, &mem));
+    assert_true(json_pick_fields(v, fields, 6, text, &mem));
     is(&v[0], "\"last\"");
     is(&v[1], "{\"a\" : 2}");
     assert_int_equal(v[2].kind, VALUE_OBJECT);
     is(&v[3], "-30");
     is(&v[4], "null");
     is(&v[5], "\"\xc3\xa4\xf0\x9f\x98\x80\\u000a\\ud800\"");
-    assert_true(json_pick(v, fields, 1, bytes_str("[1, 2]"), &mem));
-    assert_true(json_pick(v, fields, 1, bytes_str("17"), &mem));
+    assert_true(json_pick_fields(v, fields, 1, bytes_str("[1, 2]"), &mem));
+    assert_true(json_pick_fields(v, fields, 1, bytes_str("17"), &mem));
     arena_deinit(&mem);
 }
 
@@ -76,7 +76,7 @@ static void test_invalid_json_is_rejected(void **state)
     struct value v;
 
     for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++) {
-        if (json_pick(&v, &id, 1, bytes_str(bad[i]), &mem))
+        if (json_pick_fields(&v, &id, 1, bytes_str(bad[i]), &mem))
             fail_msg("%s is JSON", bad[i]);
         assert_int_equal(v.kind, VALUE_NONE);
     }
@@ -92,9 +92,9 @@ static void test_depth_is_bounded(void **state)
 
     memset(text, '[', 100000);
     memset(text + 100000, ']', 100000);
-    assert_int_equal(json_value(&v, bytes_of(text, 200000), &mem), 0);
+    assert_int_equal(json_parse_value(&v, bytes_of(text, 200000), &mem), 0);
     assert_int_equal(
-        json_value(&v, bytes_of(text + 100000 - JSON_DEPTH_MAX, 2 * JSON_DEPTH_MAX), &mem),
+        json_parse_value(&v, bytes_of(text + 100000 - JSON_DEPTH_MAX, 2 * JSON_DEPTH_MAX), &mem),
         2 * JSON_DEPTH_MAX);
     arena_deinit(&mem);
 }

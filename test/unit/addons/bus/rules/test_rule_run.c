@@ -31,7 +31,7 @@ static void test_each_message(void **state)
             "shop.d_e.orders {\"id\": 3, \"country\": \"d e\", \"total\": 15, \"at\": 7}\n");
     assert_string_equal(buf_cstr(&t.ids), "0.1 0.3 ");
     assert_int_equal(rule_run_counts(t.run).no_json, 1);
-    assert_true(rule_run_due(t.run, 9) == INT64_MAX);
+    assert_true(rule_run_deadline(t.run, 9) == INT64_MAX);
     rule_fixture_deinit(&t);
 }
 

@@ -55,7 +55,7 @@ static void knock(struct world *w, unsigned node, enum principal_kind who, enum 
     struct turn t = world_begin(n);
 
     w->reply_kind = 0;
-    if (control_admit(n->control, &t, &in) && !control_receive(n->control, &t, &in))
+    if (control_authorize(n->control, &t, &in) && !control_receive(n->control, &t, &in))
         w->reply_kind = WIRE_PONG; /* it is let through to another part */
     for (size_t i = 0; i < t.out->count; i++)
         log_lines += t.out->items[i].kind == EFFECT_LOG;
@@ -159,7 +159,7 @@ static void sample_all(struct world *w)
             continue;
         struct turn t = world_begin(&w->nodes[node]);
 
-        control_sample(w->nodes[node].control, &t);
+        control_on_sample(w->nodes[node].control, &t);
         world_finish(&w->nodes[node], &t);
     }
 }

@@ -63,11 +63,11 @@ static void print_needs(struct buf *out, struct node *node, const struct wire_ki
     struct buf payload = {0};
     struct wire_error err;
 
-    rolebook_subject(&node->control->context.rolebook, bytes_str("tester"), NULL, 0, &who);
+    rolebook_make_subject(&node->control->context.rolebook, bytes_str("tester"), NULL, 0, &who);
     fill_sample(info->type, request, depth, &n.mem);
     wire_encode(&payload, info->type, request);
     struct incoming in = {.envelope = &envelope, .payload = buf_bytes(&payload)};
-    enum needs_result result = needs_find(&n, &in, &err);
+    enum needs_result result = needs_collect(&n, &in, &err);
 
     assert_int_not_equal(result, NEEDS_UNREADABLE);
     for (uint32_t i = 0; i < n.count; i++) {

@@ -19,7 +19,7 @@ static void sample(struct world *w)
             continue;
         struct turn t = world_begin(&w->nodes[k]);
 
-        control_sample(w->nodes[k].control, &t);
+        control_on_sample(w->nodes[k].control, &t);
         world_finish(&w->nodes[k], &t);
     }
 }
@@ -374,7 +374,7 @@ static unsigned judge_of_all(struct world *w)
     static const struct ulid cluster;
 
     for (unsigned k = 0; k < w->nodes_n; k++) {
-        if (w->nodes[k].up && place_coordinates(&w->nodes[k].control->context.catalog, &cluster))
+        if (w->nodes[k].up && coordinator_is_self(&w->nodes[k].control->context.catalog, &cluster))
             return k;
     }
     fail_msg("nobody judges");
@@ -391,7 +391,7 @@ static int64_t begun(struct world *w, const char *rule)
 
     while (!w->nodes[k].up)
         k++;
-    const struct alert *rows = alert_rows(w->nodes[k].state, &mem, &n);
+    const struct alert *rows = alert_rows_load(w->nodes[k].state, &mem, &n);
 
     for (uint32_t i = 0; i < n; i++) {
         if (bytes_equal_str(rows[i].row.rule, rule) && !rows[i].row.over_ms)
@@ -502,8 +502,9 @@ static void tell_filling(struct world *w, uint64_t value, kith_time for_us)
     for (kith_time at_us = 0; at_us < for_us; at_us += 10 * KITH_SEC) {
         struct turn t = world_begin(&w->nodes[0]);
 
-        control_measure(w->nodes[0].control, &t,
-                        &(struct event_measure){.figures = &one, .figures_n = value ? 1 : 0});
+        control_on_measurements(
+            w->nodes[0].control, &t,
+            &(struct event_measure){.figures = &one, .figures_n = value ? 1 : 0});
         world_finish(&w->nodes[0], &t);
         pass(w, 10 * KITH_SEC);
     }
@@ -557,8 +558,8 @@ static void measure(struct world *w, uint64_t value)
     for (unsigned k = 0; k < w->nodes_n; k++) {
         struct turn t = world_begin(&w->nodes[k]);
 
-        control_measure(w->nodes[k].control, &t,
-                        &(struct event_measure){.figures = figures, .figures_n = FLOOD});
+        control_on_measurements(w->nodes[k].control, &t,
+                                &(struct event_measure){.figures = figures, .figures_n = FLOOD});
         world_finish(&w->nodes[k], &t);
     }
     free(figures);
@@ -578,11 +579,11 @@ static uint32_t kept(struct world *w, unsigned node, uint32_t *ret_more)
 {
     struct arena mem = {0};
     uint32_t n, lasting = 0;
-    const struct alert *rows = alert_rows(w->nodes[node].state, &mem, &n);
+    const struct alert *rows = alert_rows_load(w->nodes[node].state, &mem, &n);
 
     for (uint32_t i = 0; i < n; i++)
         lasting += !rows[i].row.over_ms;
-    *ret_more = alert_rows_overflow(w->nodes[node].state, &mem);
+    *ret_more = alert_rows_count_overflow(w->nodes[node].state, &mem);
     arena_deinit(&mem);
     return lasting;
 }
@@ -629,7 +630,7 @@ static void say_of_mesh(struct world *w, unsigned node, struct mesh_status statu
     struct buf said = {0};
 
     mesh_status_encode(&said, &status);
-    control_mesh(w->nodes[node].control, &t, buf_bytes(&said));
+    control_on_mesh_status(w->nodes[node].control, &t, buf_bytes(&said));
     world_finish(&w->nodes[node], &t);
     buf_deinit(&said);
 }
@@ -718,8 +719,8 @@ static void tell_waiting(struct world *w, unsigned host, uint64_t value, kith_ti
                 continue;
             struct turn t = world_begin(&w->nodes[k]);
 
-            control_measure(w->nodes[k].control, &t,
-                            &(struct event_measure){.figures = &one, .figures_n = 1});
+            control_on_measurements(w->nodes[k].control, &t,
+                                    &(struct event_measure){.figures = &one, .figures_n = 1});
             world_finish(&w->nodes[k], &t);
         }
         pass(w, 10 * KITH_SEC);
@@ -806,10 +807,10 @@ static void test_a_team_on_the_shared_user_is_an_alert(void **state)
     struct arena mem = {0};
 
     world_apply(w, 0, specs, 2);
-    put_role(w, "deployer", authority_all(OBJECT_KIND_SERVICE));
+    put_role(w, "deployer", authority_wildcard(OBJECT_KIND_SERVICE));
     pass(w, 20 * KITH_SEC);
     assert_int_equal(count(w, 0), 0);
-    put_role(w, "team", authority_one(OBJECT_KIND_SERVICE, specs[0].name));
+    put_role(w, "team", authority_object(OBJECT_KIND_SERVICE, specs[0].name));
     pass(w, 20 * KITH_SEC);
     assert_int_equal(listed(w, 2, /* all= */ false, &first, &mem), 1);
     assert_true(bytes_equal_str(first.rule, "shared-user") &&

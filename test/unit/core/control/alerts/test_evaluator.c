@@ -66,12 +66,12 @@ static void test_condition_must_hold_for_its_duration(void **state)
 static void test_local_metrics_raise_local_alerts(void **state)
 {
     (void)state;
-    assert_true(evaluator_id(b("r"), b("host/cpu"), &self) !=
-                evaluator_id(b("r"), b("host/cpu"), &other));
-    assert_true(evaluator_id(b("r"), b("service/web/missing"), &self) ==
-                evaluator_id(b("r"), b("service/web/missing"), &other));
-    assert_true(evaluator_id(b("r"), b("host/cpu"), &self) !=
-                evaluator_id(b("s"), b("host/cpu"), &self));
+    assert_true(evaluator_alert_id(b("r"), b("host/cpu"), &self) !=
+                evaluator_alert_id(b("r"), b("host/cpu"), &other));
+    assert_true(evaluator_alert_id(b("r"), b("service/web/missing"), &self) ==
+                evaluator_alert_id(b("r"), b("service/web/missing"), &other));
+    assert_true(evaluator_alert_id(b("r"), b("host/cpu"), &self) !=
+                evaluator_alert_id(b("s"), b("host/cpu"), &self));
 }
 
 /* ---- against a plain model ---- */

@@ -6,7 +6,7 @@ static void assert_value(uint64_t value, enum figure_unit unit, const char *expe
 {
     struct buf out = {0};
 
-    wording_value(&out, value, unit);
+    wording_print_value(&out, value, unit);
     assert_string_equal(buf_cstr(&out), expected);
     buf_deinit(&out);
 }

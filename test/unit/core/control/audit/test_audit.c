@@ -61,9 +61,9 @@ static bool ask(struct world *w, unsigned node, const char *token, enum wire_kin
     uint64_t batch = state_token(n->state);
 
     w->reply_kind = 0;
-    if (control_admit(n->control, &t, &in))
+    if (control_authorize(n->control, &t, &in))
         assert_true(control_receive(n->control, &t, &in));
-    (void)control_settle(n->control, &t);
+    (void)control_reconcile(n->control, &t);
     step.early = 0;
     for (size_t i = 0; i < t.out->count; i++) {
         const struct effect *e = &t.out->items[i];
@@ -127,7 +127,7 @@ static void tell_filed(struct world *w, struct event_audited e)
 
     assert_int_equal(audit_of(w, 0)->flushes, 1);
     e.filing = true;
-    control_audited(w->nodes[0].control, &t, &e);
+    control_on_audit_result(w->nodes[0].control, &t, &e);
     world_finish(&w->nodes[0], &t);
 }
 
@@ -245,7 +245,7 @@ static void only_administrative_bus_access_is_audited(void **state)
 {
     struct world *w = *state;
     struct access_rule need = {ACCESS_RIGHT_WRITE,
-                               authority_one(OBJECT_KIND_TOPIC, bytes_str("mail"))};
+                               authority_object(OBJECT_KIND_TOPIC, bytes_str("mail"))};
     struct get_bus_key request = {.needs = &need, .needs_n = 1};
 
     give_token(w, "ada", "operator");
@@ -253,7 +253,7 @@ static void only_administrative_bus_access_is_audited(void **state)
     (void)ask(w, 0, "secret-ada", WIRE_GET_BUS, &(struct get_bus){0});
     (void)ask(w, 0, "secret-ada", WIRE_GET_BUS_KEY, &request);
     assert_int_equal(lines(w, 0, "get_bus"), 0);
-    need = (struct access_rule){ACCESS_RIGHT_RUN, authority_all(OBJECT_KIND_ANY)};
+    need = (struct access_rule){ACCESS_RIGHT_RUN, authority_wildcard(OBJECT_KIND_ANY)};
     (void)ask(w, 0, "secret-ada", WIRE_GET_BUS_KEY, &request);
     (void)ask(w, 0, NULL, WIRE_GET_BUS, &(struct get_bus){0});
     assert_int_equal(lines(w, 0, "\"get_bus_key\""), 1);
@@ -292,7 +292,7 @@ static void a_command_and_the_steps_of_a_batch_keep_their_trace(void **state)
     struct change scale = {.kind = COMMAND_KIND_SCALE, .service = web.name, .count = 2};
     struct batch_step steps[] = {{.specs = &web, .specs_n = 1}, {.change = &scale}};
     struct submit_batch batch = {.id = {{1, 1}}, .steps = steps, .steps_n = 2};
-    struct ulid last = draft_derive(&batch.id, DERIVED_STEP, 1);
+    struct ulid last = draft_derive_id(&batch.id, DERIVED_STEP, 1);
     struct change undo = {.id = {{1, 2}}, .kind = COMMAND_KIND_UNDO, .command = last};
 
     assert_true(turn(w, true) && ask(w, 0, NULL, WIRE_SUBMIT_BATCH, &batch));
@@ -309,7 +309,7 @@ static void a_command_and_the_steps_of_a_batch_keep_their_trace(void **state)
 static void refusal_by_a_limit_is_recorded(void **state)
 {
     struct world *w = *state;
-    struct access_rule rule = {ACCESS_RIGHT_WRITE, authority_all(OBJECT_KIND_KEY)};
+    struct access_rule rule = {ACCESS_RIGHT_WRITE, authority_wildcard(OBJECT_KIND_KEY)};
     struct role_row role = {
         .name = bytes_str("few"), .rules = &rule, .rules_n = 1, .limits.keys = 1};
 
@@ -452,7 +452,7 @@ static void the_chain_goes_on_after_a_crash(void **state)
     for (struct bytes rest = buf_bytes(&files), line; audit_line_next(&rest, &line);)
         audit_check_line(&check, line);
     audit_check_end(&check);
-    assert_int_equal(check.bad, 0);
+    assert_int_equal(check.bad_line, 0);
     assert_int_equal(check.end.number, 1 + 4 * 6 + check.heads);
     audit_check_deinit(&check);
     buf_deinit(&files);
@@ -497,7 +497,7 @@ static void owner_cannot_retract_heads_held_by_other_hosts(void **state)
     struct bytes last = heads(w, "b")->notes[3];
 
     for (unsigned i = 0; i < 2 * WITNESS_HEADS; i++) {
-        audit_of(w, 0)->sign_us = 0;
+        audit_of(w, 0)->next_sign_us = 0;
         assert_true(set_key(w, NULL, "a"));
         world_pass(w, 5 * KITH_MS);
     }
@@ -515,7 +515,7 @@ static bool alerts(struct world *w, const char *rule)
         for (unsigned k = 0; k < w->nodes_n; k++) {
             struct turn t = world_begin(&w->nodes[k]);
 
-            control_sample(w->nodes[k].control, &t);
+            control_on_sample(w->nodes[k].control, &t);
             world_finish(&w->nodes[k], &t);
         }
         world_pass(w, KITH_SEC);
@@ -553,7 +553,7 @@ static void write_and_sign(struct world *w, unsigned count)
 {
     while (count--)
         assert_true(set_key(w, NULL, "a"));
-    audit_of(w, 0)->sign_us = 0;
+    audit_of(w, 0)->next_sign_us = 0;
     assert_true(set_key(w, NULL, "a"));
     world_pass(w, 5 * KITH_MS);
 }
@@ -592,7 +592,7 @@ static void put_back(struct world *w, unsigned more)
 
     restart(w, 2);
     audit_of(w, 0)->chain = copy;
-    audit_of(w, 0)->resumed = audit_of(w, 0)->signed_to = copy.number;
+    audit_of(w, 0)->line_at_start = audit_of(w, 0)->signed_to = copy.number;
     write_and_sign(w, more);
     assert_true(alerts(w, "audit-broken"));
     for (unsigned i = 0; i < 2 * WITNESS_HEADS; i++) {

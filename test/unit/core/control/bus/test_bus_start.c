@@ -26,7 +26,7 @@ static void pass(struct world *w, int seconds)
                 continue;
             struct turn t = world_begin(&w->nodes[k]);
 
-            control_sample(w->nodes[k].control, &t);
+            control_on_sample(w->nodes[k].control, &t);
             world_finish(&w->nodes[k], &t);
         }
     }

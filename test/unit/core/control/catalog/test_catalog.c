@@ -71,9 +71,9 @@ static void test_the_order_of_arrival_does_not_matter(void **state)
     const struct service *api = catalog_find(&c, bytes_str("api"));
 
     assert_non_null(api);
-    assert_int_equal(service_serving(&c, api), 2);
+    assert_int_equal(service_count_serving(&c, api), 2);
     assert_true(service_needs(&c, api, catalog_find(&c, bytes_str("redis"))));
-    assert_int_equal(slot_number(&service_placements(api)->slot), 0);
+    assert_int_equal(slot_number(&service_first_placement(api)->slot), 0);
     catalog_deinit(&c);
     world_free(w);
 }
@@ -110,7 +110,7 @@ static void test_slots_are_numbers_or_hosts(void **state)
     struct buf text = {0};
 
     assert_int_equal(slot_number(&slot), 258);
-    assert_true(slot_from(&other, slot_bytes(&slot)));
+    assert_true(slot_parse(&other, slot_bytes(&slot)));
     assert_int_equal(slot_compare(&slot, &other), 0);
     slot_print(&text, &slot);
     assert_string_equal(buf_cstr(&text), "258");
@@ -119,7 +119,7 @@ static void test_slots_are_numbers_or_hosts(void **state)
     buf_reset(&text);
     slot_print(&text, &slot);
     assert_string_equal(buf_cstr(&text), ulid_text(&node).s);
-    assert_false(slot_from(&other, bytes_str("123")));
+    assert_false(slot_parse(&other, bytes_str("123")));
     buf_deinit(&text);
 }
 
@@ -139,9 +139,9 @@ static void test_a_step_decodes_each_specification_once(void **state)
         world_apply(w, 0, &spec, 1);
     }
     for (unsigned k = 0; k < COUNT; k++)
-        first[k] = service_spec(c, catalog_named(c, bytes_str(names[k])));
+        first[k] = service_spec(c, catalog_find_current(c, bytes_str(names[k])));
     for (unsigned k = 0; k < COUNT; k++) {
-        assert_ptr_equal(service_spec(c, catalog_named(c, bytes_str(names[k]))), first[k]);
+        assert_ptr_equal(service_spec(c, catalog_find_current(c, bytes_str(names[k]))), first[k]);
         assert_true(bytes_equal_str(first[k]->name, names[k]));
     }
     world_free(w);

@@ -63,7 +63,7 @@ static void look_at_service(const struct story *s, const struct catalog *c, unsi
             continue;
         require(s, graph_edge_state(c->graph, &from->id, &e.to->id) != GRAPH_ABSENT,
                 "an edge is lost");
-        (e.held ? ret->held : ret->active)[number] |= 1u << (e.name.data[1] - '0');
+        (e.ignored ? ret->held : ret->active)[number] |= 1u << (e.name.data[1] - '0');
     }
 }
 

@@ -39,13 +39,13 @@ static void only_what_changed_is_due_again(void **state)
     slots_due_resize(d, 1000);
     (void)take_all(d, /* waiting_too= */ true, &first);
     d->out_of_range = false;
-    slots_due_row(d, &changed);
-    slots_due_row(d, &beyond); /* an instance of a slot beyond the count */
-    slots_due_wait(d, 64);
+    slots_due_on_instance(d, &changed);
+    slots_due_on_instance(d, &beyond); /* an instance of a slot beyond the count */
+    slots_due_mark_waiting(d, 64);
     assert_int_equal(take_all(d, /* waiting_too= */ false, &first), 1);
     assert_int_equal(first, 130);
     assert_false(d->out_of_range);
-    slots_due_placed(d, &beyond);
+    slots_due_on_placement(d, &beyond);
     assert_true(d->out_of_range);
     assert_true(slots_due_has_waiting(d));
     assert_int_equal(take_all(d, /* waiting_too= */ true, &first), 1);
@@ -65,10 +65,10 @@ static void count_change_makes_all_slots_due(void **state)
     assert_int_equal(take_all(d, /* waiting_too= */ true, &first), 0);
     slots_due_resize(d, 12);
     assert_int_equal(take_all(d, /* waiting_too= */ true, &first), 12);
-    slots_due_all(d, /* immediately= */ true);
+    slots_due_mark_all(d, /* immediately= */ true);
     slots_due_resize(d, 12);
     assert_int_equal(take_all(d, /* waiting_too= */ true, &first), 12);
-    slots_due_all(NULL, /* immediately= */ true); /* of a service that others place */
+    slots_due_mark_all(NULL, /* immediately= */ true); /* of a service that others place */
     slots_due_free(d);
 }
 

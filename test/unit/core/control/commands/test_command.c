@@ -245,13 +245,13 @@ static void test_the_whole_cluster_stops_with_its_daemons(void **state)
 
     world_change(w, 2, COMMAND_KIND_STOP_ALL, "", 0, /* daemons: */ true);
     assert_true(world_done(w));
-    assert_true(control_halted(w->nodes[2].control));
-    assert_false(control_idle(w->nodes[2].control));
+    assert_true(control_is_halting(w->nodes[2].control));
+    assert_false(control_is_idle(w->nodes[2].control));
     world_until(w,
-                control_idle(w->nodes[0].control) && control_idle(w->nodes[1].control) &&
-                    control_idle(w->nodes[2].control),
+                control_is_idle(w->nodes[0].control) && control_is_idle(w->nodes[1].control) &&
+                    control_is_idle(w->nodes[2].control),
                 10 * KITH_SEC);
-    assert_true(control_halted(w->nodes[0].control));
+    assert_true(control_is_halting(w->nodes[0].control));
     size_t last = world_logged(w, "end api", world_logged(w, "end api", at));
 
     assert_true(last < world_logged(w, "signal 15 redis", at));
@@ -262,7 +262,7 @@ static void test_the_whole_cluster_stops_with_its_daemons(void **state)
         world_crash(w, k);
     for (unsigned k = 0; k < 3; k++)
         world_restart(w, k);
-    assert_false(control_halted(w->nodes[0].control));
+    assert_false(control_is_halting(w->nodes[0].control));
     world_until(w, world_healthy(w, 0, "api") == 2, 10 * KITH_SEC);
     world_free(w);
 }
@@ -277,7 +277,7 @@ static void test_stopping_all_services_leaves_the_daemons(void **state)
     world_until(w, world_healthy(w, 0, "api") == 2, 5 * KITH_SEC);
     world_change(w, 1, COMMAND_KIND_STOP_ALL, "", 0, false);
     world_until(w, world_running(w, NULL) == 0, 10 * KITH_SEC);
-    assert_false(control_halted(w->nodes[0].control));
+    assert_false(control_is_halting(w->nodes[0].control));
     world_free(w);
 }
 

@@ -97,9 +97,9 @@ static void repair(struct world *w)
 
         for (unsigned table = 1; !table_is_invalid((enum table_id)table); table++) {
             const struct row *row =
-                state_first_held(from->state, (enum table_id)table, (struct bytes){0});
+                state_first_any(from->state, (enum table_id)table, (struct bytes){0});
 
-            for (; row; row = state_next_held(from->state, row, (struct bytes){0}))
+            for (; row; row = state_next_any(from->state, row, (struct bytes){0}))
                 (void)state_merge(to->state, row->record);
         }
         world_finish(to, &t);
@@ -156,7 +156,7 @@ static uint32_t versions_of(const struct node *n, const struct service *service)
 
 static uint32_t times_accepted(struct story *s, unsigned node)
 {
-    const struct command_info *step = command(s->w, node, draft_derive(&s->id, DERIVED_STEP, 0));
+    const struct command_info *step = command(s->w, node, draft_derive_id(&s->id, DERIVED_STEP, 0));
     uint32_t count = 0;
 
     for (uint32_t k = 0; k < step->history_n; k++)
@@ -196,7 +196,7 @@ static void begin(struct story *s)
     s->id = (struct ulid){{1, 2, 3, 4, 5, 6, 7}};
     s->specs[0] = world_mode("web", 2, "new");
     s->specs[1] = world_spec("db", 1, NULL);
-    assert_true(control_keys_proposer(&w->nodes[0].control->context, &keeper));
+    assert_true(control_keys_find_proposer(&w->nodes[0].control->context, &keeper));
     while (!ulid_equal(&w->nodes[s->victim].id, &keeper))
         s->victim++;
     deliver(s);

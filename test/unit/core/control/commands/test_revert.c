@@ -14,7 +14,7 @@ static void describe(struct world *w, struct buf *out)
 
     NAMES_FOREACH(n, &c->catalog)
     {
-        const struct service *s = catalog_named(&c->catalog, content_key(n));
+        const struct service *s = catalog_find_current(&c->catalog, content_key(n));
 
         if (s && s->row.desired != DESIRED_REMOVED)
             buf_printf(out, BYTES_FMT " %u %u %s " BYTES_FMT "\n", BYTES_ARG(s->row.name),
@@ -184,7 +184,7 @@ static void the_undo_of_a_rename_takes_the_name_back(void **state)
         if (adopted)
             (void)apply(w, world_edges(w, "user", 0, "later"));
         (void)change(w, UNDO(id));
-        assert_non_null(catalog_named(c, bytes_str("legacy")));
+        assert_non_null(catalog_find_current(c, bytes_str("legacy")));
         assert_int_equal(catalog_find(c, bytes_str("later")) != NULL, adopted);
         world_free(w);
     }

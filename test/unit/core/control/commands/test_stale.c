@@ -34,7 +34,7 @@ static void days_pass(struct world *w, unsigned days)
     for (unsigned k = 0; k < w->nodes_n; k++) {
         struct turn t = world_begin(&w->nodes[k]);
 
-        state_time(w->nodes[k].state);
+        state_on_timer(w->nodes[k].state);
         world_finish(&w->nodes[k], &t);
     }
 }

@@ -14,7 +14,7 @@ static struct hostaddr started(const char *host, const char *bind)
                                 .interfaces = interfaces,
                                 .interfaces_n = 3};
 
-    hostaddr_start(&h, &start);
+    hostaddr_init(&h, &start);
     return h;
 }
 

@@ -56,7 +56,7 @@ static void single_check_is_stored_in_the_row_itself(void **state)
     assert_int_equal(list.items[0].ttl_ms, 5000);
     assert_int_equal(list.items[0].health, ENDPOINT_HEALTH_WARNING);
     assert_true(bytes_equal_str(list.items[0].output, "slow"));
-    checklist_put(&row, &list, &mem);
+    checklist_store(&row, &list, &mem);
     assert_int_equal(row.checks_n, 0);
     assert_int_equal(encoded(&row), encoded(&was)); /* it has not grown */
     assert_true(row.keep && row.ttl_ms == 5000 && row.reap_ms == 60000);
@@ -73,7 +73,7 @@ static void a_registration_without_a_check_has_none(void **state)
     struct checklist list = checklist_of(&row, &mem);
 
     assert_int_equal(list.n, 0);
-    checklist_put(&row, &list, &mem);
+    checklist_store(&row, &list, &mem);
     assert_int_equal(row.ttl_ms, 5000);
     assert_int_equal(row.checks_n, 0);
     row.health = ENDPOINT_HEALTH_CRITICAL; /* somebody said so */
@@ -90,7 +90,7 @@ static void row_has_the_status_of_its_worst_check(void **state)
     struct endpoint_check more = disk(ENDPOINT_HEALTH_CRITICAL);
 
     assert_non_null(checklist_add(&list, &more));
-    checklist_put(&row, &list, &mem);
+    checklist_store(&row, &list, &mem);
     assert_int_equal(row.checks_n, 2);
     assert_int_equal(row.health, ENDPOINT_HEALTH_CRITICAL);
     assert_true(bytes_equal_str(row.output, "full"));
@@ -98,13 +98,13 @@ static void row_has_the_status_of_its_worst_check(void **state)
     more = disk(ENDPOINT_HEALTH_PASSING);
     list = checklist_of(&row, &mem);
     checklist_add(&list, &more); /* in place of the former */
-    checklist_put(&row, &list, &mem);
+    checklist_store(&row, &list, &mem);
     assert_int_equal(row.checks_n, 2);
     assert_true(bytes_equal_str(row.output, "slow"));
     list = checklist_of(&row, &mem);
     checklist_remove(&list, bytes_str("disk"));
     checklist_remove(&list, bytes_str("none"));
-    checklist_put(&row, &list, &mem);
+    checklist_store(&row, &list, &mem);
     assert_int_equal(row.checks_n, 0); /* as it was at first */
     assert_true(row.keep && row.ttl_ms == 5000 && row.reap_ms == 60000);
 }
@@ -116,7 +116,7 @@ static void removing_the_last_check_leaves_the_row_passing(void **state)
     struct checklist list = checklist_of(&row, &mem);
 
     checklist_remove(&list, bytes_str("service:db-1"));
-    checklist_put(&row, &list, &mem);
+    checklist_store(&row, &list, &mem);
     assert_true(!row.keep && row.ttl_ms == 0 && row.output.len == 0);
     assert_int_equal(row.health, ENDPOINT_HEALTH_PASSING);
 }
@@ -177,7 +177,7 @@ static void rows_of_former_versions_are_read(void **state)
 
     assert_int_equal(list.n, 1);
     assert_true(bytes_equal_str(list.items[0].id, "memory"));
-    checklist_put(&row, &list, &mem);
+    checklist_store(&row, &list, &mem);
     assert_int_equal(row.checks_n, 1);
     assert_int_equal(row.meta_n, 1);
     assert_true(bytes_equal_str(row.meta[0].key, "team"));

@@ -82,7 +82,8 @@ static void check_runs_at_its_interval_and_writes_only_changes(void **state)
     world_trait(w, TARGET, 0);
     world_until(w, IS(w, "db", "passing"), 2 * KITH_SEC);
     world_trait(w, TARGET, TRAIT_MUTE); /* an answer that never comes is a bad one */
-    world_until(w, IS(w, "db", "critical"), CHECKRUN_TIMEOUT + CHECKRUN_LOST + 2 * KITH_SEC);
+    world_until(w, IS(w, "db", "critical"),
+                CHECKRUN_TIMEOUT + CHECKRUN_RESULT_GRACE + 2 * KITH_SEC);
     world_free(w);
 }
 

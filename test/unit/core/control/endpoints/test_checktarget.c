@@ -8,8 +8,8 @@ static const char *why;
 static bool reads(enum run_kind kind, const char *text)
 {
     why = NULL;
-    return checktarget_read(&target, &(struct check_plan){.kind = kind, .target = bytes_str(text)},
-                            &why) == 0;
+    return checktarget_parse(&target, &(struct check_plan){.kind = kind, .target = bytes_str(text)},
+                             &why) == 0;
 }
 
 static bool is_http(const char *url, const char *host, uint16_t port)

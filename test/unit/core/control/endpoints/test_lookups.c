@@ -17,7 +17,7 @@ static void changes_are_published_on_every_host(void **state)
     world_apply(w, 0, specs, 1);
     world_until(w, world_healthy(w, 0, "api") == 2 && world_healthy(w, 1, "api") == 2,
                 5 * KITH_SEC);
-    world_pass(w, LOOKUPS_GATHER);
+    world_pass(w, LOOKUPS_DELAY);
     assert_true(world_logged(w, "told api 0@a", 0) > 0);
     assert_true(world_logged(w, "told api 2@a", 0) > 0);
     assert_true(world_logged(w, "told api 2@b", 0) > 0);
@@ -37,7 +37,7 @@ static void a_stopping_instance_is_in_transition_until_stop_after_has_passed(voi
     world_trait(w, "deaf", TRAIT_DEAF);
     world_apply(w, 0, &spec, 1);
     world_until(w, world_healthy(w, 0, "deaf") == 2, 5 * KITH_SEC);
-    world_pass(w, 2 * LOOKUPS_GATHER);
+    world_pass(w, 2 * LOOKUPS_DELAY);
     assert_true(world_logged(w, "in transition deaf@a", 0) > 0);
     size_t before = world_log_end(w);
 
@@ -46,7 +46,7 @@ static void a_stopping_instance_is_in_transition_until_stop_after_has_passed(voi
     assert_true(world_logged(w, "in transition deaf@a", before) > 0);
     assert_int_equal(world_logged(w, "closed deaf@a", before), 0);
     world_until(w, world_logged(w, "signal 15 deaf", before), KITH_SEC);
-    world_pass(w, LOOKUPS_GATHER);
+    world_pass(w, LOOKUPS_DELAY);
     assert_true(world_logged(w, "closed deaf@a", before) > 0);
     world_free(w);
 }
@@ -60,12 +60,12 @@ static void rapid_changes_are_batched(void **state)
 
     world_apply(w, 0, specs, 1);
     world_until(w, world_healthy(w, 0, "api") == 1, 5 * KITH_SEC);
-    world_pass(w, 2 * LOOKUPS_GATHER);
+    world_pass(w, 2 * LOOKUPS_DELAY);
     size_t before = world_log_end(w);
 
     world_change(w, 0, COMMAND_KIND_SCALE, "api", 4, false);
     world_until(w, world_healthy(w, 0, "api") == 4, 5 * KITH_SEC);
-    world_pass(w, LOOKUPS_GATHER);
+    world_pass(w, LOOKUPS_DELAY);
     size_t told = world_logged(w, "told api 4@a", before);
 
     assert_true(told > 0);
@@ -124,7 +124,7 @@ static void the_only_endpoint_goes_when_nothing_answers(void **state)
 
     world_power_off(w, host);
     world_until(w, world_logged(w, host ? "told api 0@a" : "told api 0@b", before) > 0,
-                2 * LOST_FRESH);
+                2 * LOST_FRESH_PERIOD);
     world_free(w);
 }
 
@@ -175,7 +175,7 @@ static void failed_write_causes_a_full_resync(void **state)
     size_t before = world_log_end(w);
     struct turn t = {.now_us = w->now_us, .state = w->nodes[0].state};
 
-    control_lookup_failed(w->nodes[0].control, &t);
+    control_on_lookup_failure(w->nodes[0].control, &t);
     world_until(w, world_logged(w, "telling again@a", before) > 0, 2 * LOOKUPS_RETRY);
     assert_true(w->now_us >= t.now_us + LOOKUPS_RETRY);
     assert_true(world_logged(w, "told api 1@a", before) > 0);
@@ -193,11 +193,11 @@ static void many_services_are_published_in_batches(void **state)
     struct turn t = {.now_us = w->now_us, .out = &out, .state = w->nodes[0].state};
     char name[16];
 
-    control_lookup_failed(c, &t);
+    control_on_lookup_failure(c, &t);
     t.now_us += LOOKUPS_RETRY;
     for (unsigned k = 0; k < LOOKUPS_BATCH + 5; k++) {
         snprintf(name, sizeof(name), "s%u", k);
-        lookup_changes_service(&c->endpoints.lookups.changes, bytes_str(name));
+        lookup_changes_add_name(&c->endpoints.lookups.changes, bytes_str(name));
     }
     control_publish_changes(c, &t);
     assert_int_equal(out.count, 1);
@@ -221,7 +221,7 @@ static void membership_changes_are_published(void **state)
     (void)state;
     struct world *w = world_new(2);
 
-    world_pass(w, 2 * LOOKUPS_GATHER);
+    world_pass(w, 2 * LOOKUPS_DELAY);
     assert_true(world_logged(w, "member a alive@a", 0) > 0);
     assert_true(world_logged(w, "member b alive@a", 0) > 0);
     size_t before = world_log_end(w);

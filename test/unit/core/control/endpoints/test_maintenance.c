@@ -86,7 +86,7 @@ static void maintenance_hides_an_endpoint_on_every_host(void **state)
 
     ask_maintain(w, 0, "one", false);
     world_until(w, found(w, 1, "db") == 2, 1 * KITH_SEC);
-    world_pass(w, LOOKUPS_GATHER);
+    world_pass(w, LOOKUPS_DELAY);
     assert_true(world_logged(w, "told db 2@b", end) > 0);
     ask_maintain(w, 1, "one", true); /* the wrong peer */
     assert_true(world_refused(w, "use the host that it was registered with"));

@@ -103,7 +103,7 @@ static void tick(unsigned seconds)
                 continue;
             struct turn t = world_begin(&world->nodes[k]);
 
-            control_sample(world->nodes[k].control, &t);
+            control_on_sample(world->nodes[k].control, &t);
             world_finish(&world->nodes[k], &t);
         }
         world_pass(world, KITH_SEC);

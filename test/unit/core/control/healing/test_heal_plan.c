@@ -32,7 +32,8 @@ static enum heal_next look(struct story *s)
                                            .since_ms = s->well_ms,
                                            .blocked = s->waits};
 
-    return heal_decide(&flow, &s->row, &sight, heal_spent(&flow, &s->row, s->now_ms), s->now_ms);
+    return heal_decide(&flow, &s->row, &sight, heal_count_recent_steps(&flow, &s->row, s->now_ms),
+                       s->now_ms);
 }
 
 /* Looked at every second, as healing does. */
@@ -108,7 +109,7 @@ static void refused_step_costs_no_time_or_budget(void **unused)
     s.refuses = true;
     live(&s, 1);
     assert_int_equal(s.acted_n, 2);
-    assert_int_equal(heal_spent(&flow, &s.row, s.now_ms), 0);
+    assert_int_equal(heal_count_recent_steps(&flow, &s.row, s.now_ms), 0);
     assert_int_equal(s.row.state, HEAL_STATE_FAILED);
 }
 

@@ -122,7 +122,8 @@ static void steps_are_apart(const struct story *s)
         assert_int_equal(command_row_decode(&says, r->value, &mem, &err), 0);
         memcpy(id.b, r->key.data, sizeof(id.b));
         if (!bytes_equal_str(says.author, "healing") || says.args_n < 2 || n == HEALS_MOST ||
-            !draft_verdict(state, &id, &mem, &verdict) || verdict.state == COMMAND_STATE_REJECTED)
+            !draft_find_verdict(state, &id, &mem, &verdict) ||
+            verdict.state == COMMAND_STATE_REJECTED)
             continue;
         snprintf(steps[n].slot, sizeof(steps[n].slot), BYTES_FMT "/" BYTES_FMT,
                  BYTES_ARG(says.args[0].value), BYTES_ARG(says.args[1].value));
@@ -149,7 +150,7 @@ static void live(struct story *s, unsigned seconds)
                 continue;
             struct turn t = world_begin(&w->nodes[k]);
 
-            control_sample(w->nodes[k].control, &t);
+            control_on_sample(w->nodes[k].control, &t);
             world_finish(&w->nodes[k], &t);
         }
         world_pass(w, KITH_SEC);

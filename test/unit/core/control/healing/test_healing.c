@@ -17,7 +17,7 @@ static void live(struct world *w, unsigned seconds)
                 continue;
             struct turn t = world_begin(&w->nodes[k]);
 
-            control_sample(w->nodes[k].control, &t);
+            control_on_sample(w->nodes[k].control, &t);
             world_finish(&w->nodes[k], &t);
         }
         world_pass(w, KITH_SEC);
@@ -61,7 +61,7 @@ static uint64_t commands(const struct world *w)
 static const struct heal_row *about(struct world *w, const char *subject, struct arena *mem)
 {
     uint32_t n;
-    struct heal *rows = heal_rows(w->nodes[0].state, mem, &n);
+    struct heal *rows = heal_rows_load(w->nodes[0].state, mem, &n);
     struct heal *one = heal_rows_find(rows, n, heal_id(bytes_str(subject)));
 
     return one ? &one->row : NULL;
@@ -219,8 +219,8 @@ static void host_alerts_trigger_host_remediation(void **state)
     for (unsigned i = 0; i < 32; i++) {
         struct turn t = world_begin(&w->nodes[1]);
 
-        control_measure(w->nodes[1].control, &t,
-                        &(struct event_measure){.figures = &full, .figures_n = 1});
+        control_on_measurements(w->nodes[1].control, &t,
+                                &(struct event_measure){.figures = &full, .figures_n = 1});
         world_finish(&w->nodes[1], &t);
         live(w, 10);
     }
@@ -306,7 +306,7 @@ static void failed_remediation_is_reported(void **state)
     assert_true(row && row->state == HEAL_STATE_FAILED && row->tries_n >= 2);
     live(w, 10);
     uint32_t alerts_n, told = 0;
-    const struct alert *alerts = alert_rows(w->nodes[0].state, &mem, &alerts_n);
+    const struct alert *alerts = alert_rows_load(w->nodes[0].state, &mem, &alerts_n);
 
     for (uint32_t i = 0; i < alerts_n; i++)
         told += bytes_equal_str(alerts[i].row.rule, "not-mended") &&
@@ -341,8 +341,8 @@ static void remediation_continues_after_coordinator_loss(void **state)
     unsigned bad = world_host_of(w, "web"), lost = 0;
     struct ulid first;
 
-    assert_true(place_coordinator(&w->nodes[0].control->context.catalog,
-                                  &world_service(w, 0, "web")->id, &first));
+    assert_true(coordinator_find(&w->nodes[0].control->context.catalog,
+                                 &world_service(w, 0, "web")->id, &first));
     while (!ulid_equal(&w->nodes[lost].id, &first))
         lost++;
     w->nodes[bad].ails = "web";

@@ -27,9 +27,9 @@ static enum trouble trouble(const struct life *l)
 
     if (!l->all.count)
         return SLOT_FINE;
-    if (slot_watch_crashes(w))
+    if (slot_watch_is_crash_looping(w))
         return SLOT_CRASHES;
-    return slot_watch_hangs(w, SLOT_WATCH_HUNG_AFTER, l->now_us) ? SLOT_HANGS : SLOT_FINE;
+    return slot_watch_is_hung(w, SLOT_WATCH_HUNG_AFTER, l->now_us) ? SLOT_HANGS : SLOT_FINE;
 }
 
 static enum trouble live(struct life *l, enum instance_state state, unsigned seconds)

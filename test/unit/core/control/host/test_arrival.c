@@ -344,7 +344,7 @@ static void test_data_that_a_move_sets_aside_are_listed(void **state)
     struct effect_start earlier = {
         .instance = {{1}}, .service = bytes_str("db"), .slot = bytes_str("0"), .data_counts = true};
 
-    assert_null(sim_data_dirs_start(w->data_dirs, to, &earlier, &(struct event_started){0}));
+    assert_null(sim_data_dirs_on_start(w->data_dirs, to, &earlier, &(struct event_started){0}));
     move(w, 0, to);
     world_until(w, is_at(w, to), 5 * KITH_SEC);
     world_run(w, 5 * KITH_SEC);
@@ -377,7 +377,7 @@ static void test_a_host_that_missed_a_move_does_not_undo_it(void **state)
     }
     for (kith_time until_us = w->now_us + 5 * KITH_SEC; w->now_us < until_us;
          world_pass(w, KITH_MS))
-        assert_true(ulid_equal(&service_placements(world_service(w, host, "db"))->row.node,
+        assert_true(ulid_equal(&service_first_placement(world_service(w, host, "db"))->row.node,
                                &w->nodes[to].id));
     assert_true(is_at(w, to));
     assert_int_equal(world_logged(w, "start db", moved), 0);

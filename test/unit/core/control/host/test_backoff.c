@@ -31,7 +31,7 @@ static void test_running_for_the_whole_window_resets_the_backoff(void **state)
     assert_false(restart_on_exit(&r, &policy, false, 1, &wait_us));
     assert_true(restart_on_exit(&r, &policy, false, 600 * KITH_SEC, &wait_us));
     assert_int_equal(wait_us, 2 * KITH_SEC);
-    restart_forget(&r);
+    restart_reset_history(&r);
     assert_int_equal(r.count, 0);
 }
 

@@ -279,7 +279,7 @@ static void test_uptime_is_exact_for_what_it_has_observed(void **state)
             counted += ready[at];
         assert_int_equal(share.ready_us, counted);
         ready[now] = now > 5 && rng_below(&rng, 3);
-        uptime_note(&u, ready[now], now);
+        uptime_record(&u, ready[now], now);
     }
     assert_int_equal(u.count, UPTIME_OUTAGES);
     assert_in_range(uptime_of(&u, 3000, 4000).observed_us, 2 * UPTIME_OUTAGES, 2999);

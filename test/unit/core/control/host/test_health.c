@@ -12,7 +12,7 @@ static bool answer(struct health *h, bool ok, bool starting, kith_time *now_us)
     *now_us = health_deadline(h);
     number = health_start_check(h, &check, *now_us);
     assert_int_not_equal(number, 0);
-    return health_result(h, &check, number, ok, starting, *now_us);
+    return health_apply_result(h, &check, number, ok, starting, *now_us);
 }
 
 static void test_while_starting_checks_run_quickly(void **state)
@@ -26,9 +26,9 @@ static void test_while_starting_checks_run_quickly(void **state)
     assert_false(answer(&h, false, true, &now_us));
     assert_true(now_us == 100);
     assert_false(answer(&h, true, true, &now_us));
-    assert_true(now_us == 100 + HEALTH_QUICK);
+    assert_true(now_us == 100 + HEALTH_START_INTERVAL);
     assert_true(answer(&h, true, true, &now_us));
-    assert_true(h.healthy && now_us == 100 + 2 * HEALTH_QUICK);
+    assert_true(h.healthy && now_us == 100 + 2 * HEALTH_START_INTERVAL);
     assert_true(health_deadline(&h) == now_us + KITH_SEC);
 }
 
@@ -63,11 +63,11 @@ static void test_the_next_check_can_be_brought_forward(void **state)
     assert_int_equal(health_start_check(&h, &check, 100), 1);
     health_expedite(&h, 200); /* one is under way */
     assert_int_equal(health_start_check(&h, &check, 200), 0);
-    health_result(&h, &check, 1, true, false, 300);
+    health_apply_result(&h, &check, 1, true, false, 300);
     assert_int_equal(health_start_check(&h, &check, 400), 0);
     health_expedite(&h, 400);
     assert_int_equal(health_start_check(&h, &check, 400), 2);
-    health_result(&h, &check, 2, true, false, 500);
+    health_apply_result(&h, &check, 2, true, false, 500);
     assert_true(health_deadline(&h) == 500 + KITH_SEC);
     health_expedite(&h, 500 + KITH_MIN); /* it is due already */
     assert_true(health_deadline(&h) == 500 + KITH_SEC);
@@ -82,13 +82,13 @@ static void test_stale_result_is_ignored_and_a_lost_check_is_retried(void **stat
     health_begin(&h, 0);
     number = health_start_check(&h, &check, 0);
     assert_int_equal(health_start_check(&h, &check, 1), 0); /* one at a time */
-    assert_false(health_result(&h, &check, number + 1, true, true, 2));
+    assert_false(health_apply_result(&h, &check, number + 1, true, true, 2));
     assert_true(h.pending);
     kith_time lost_us = health_deadline(&h);
 
     assert_int_equal(health_start_check(&h, &check, lost_us), number + 1);
     health_end(&h);
-    assert_false(health_result(&h, &check, number + 1, true, true, lost_us));
+    assert_false(health_apply_result(&h, &check, number + 1, true, true, lost_us));
 }
 
 static void test_omitted_settings_get_defaults(void **state)
@@ -101,8 +101,8 @@ static void test_omitted_settings_get_defaults(void **state)
     assert_int_equal(health_timeout_ms(&bare), HEALTH_TIMEOUT / KITH_MS);
     health_begin(&h, 0);
     number = health_start_check(&h, &bare, 0);
-    assert_true(health_result(&h, &bare, number, true, false, 0));
-    assert_true(health_deadline(&h) == HEALTH_EVERY);
+    assert_true(health_apply_result(&h, &bare, number, true, false, 0));
+    assert_true(health_deadline(&h) == HEALTH_INTERVAL);
 }
 
 int main(void)

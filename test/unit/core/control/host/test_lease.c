@@ -266,7 +266,7 @@ static void test_resumed_host_notices_lease_expiry_immediately(void **state)
     n->slept_us = 2 * LEASE_TERM;
     struct turn t = world_begin(n);
 
-    control_time(n->control, &t);
+    control_on_timer(n->control, &t);
     world_finish(n, &t);
     const struct instance_row *says =
         world_says(w, service_first_instance(world_service(w, host, "redis")));

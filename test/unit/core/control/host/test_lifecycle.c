@@ -178,7 +178,7 @@ static uint32_t serving(struct world *w)
 {
     const struct service *s = world_service(w, 0, "redis");
 
-    return service_serving(&w->nodes[0].control->context.catalog, s);
+    return service_count_serving(&w->nodes[0].control->context.catalog, s);
 }
 
 /* A client that has just looked the instance up still reaches it. New lookups return another instance. */

@@ -42,7 +42,7 @@ static struct sign_pair pair_of(uint8_t number)
     struct sign_pair pair;
 
     memset(seed.b, number, sizeof(seed.b));
-    keys_sign_pair(&pair, &seed);
+    keys_make_sign_pair(&pair, &seed);
     return pair;
 }
 

@@ -46,8 +46,8 @@ static void test_externally_used_port_is_skipped_for_a_while(void **state)
     ports_avoid(&p, 20000, 0);
     ports_avoid(&p, 20001, 0); /* no effect on an unassigned port */
     assert_false(ports_reserve(&p, 20000, &one, 0));
-    assert_int_equal(ports_allocate(&p, &two, PORT_AVOID - 1), 0);
-    assert_int_equal(ports_allocate(&p, &two, PORT_AVOID), 20000);
+    assert_int_equal(ports_allocate(&p, &two, PORT_AVOID_TIME - 1), 0);
+    assert_int_equal(ports_allocate(&p, &two, PORT_AVOID_TIME), 20000);
     ports_deinit(&p);
 }
 

@@ -243,8 +243,8 @@ static void the_only_one(unsigned hosts, bool checked)
     spec.env = world_mode("api", 1, "two").env;
     world_apply(w, 0, &spec, 1);
     for (kith_time until_us = w->now_us + 20 * KITH_SEC; w->now_us < until_us; world_step(w))
-        assert_true(service_serving(&w->nodes[0].control->context.catalog,
-                                    world_service(w, 0, "api")) == 1);
+        assert_true(service_count_serving(&w->nodes[0].control->context.catalog,
+                                          world_service(w, 0, "api")) == 1);
     assert_int_equal(world_running(w, "api"), 1);
     assert_int_equal(world_with(w, "api", "MODE=two"), 1);
     assert_int_equal(world_host_of(w, "api"), host);
@@ -389,7 +389,7 @@ static void apply_mode(struct world *w, struct service_spec *spec, const char *m
 
 static uint32_t serving(struct world *w)
 {
-    return service_serving(&w->nodes[0].control->context.catalog, world_service(w, 0, "api"));
+    return service_count_serving(&w->nodes[0].control->context.catalog, world_service(w, 0, "api"));
 }
 
 static void test_replicas_start_before_they_stop(void **state)

@@ -268,8 +268,8 @@ static void set_secret(struct world *w, const char *name)
 {
     struct turn t = world_begin(&w->nodes[0]);
     struct key32 key = {{1}};
-    struct secret_row row = {.value =
-                                 sealed_value(bytes_str(name), bytes_str("text"), &key, &w->kept)};
+    struct secret_row row = {
+        .value = sealed_value_make(bytes_str(name), bytes_str("text"), &key, &w->kept)};
 
     assert_int_equal(sealing_put(&w->nodes[0].control->context, &t, bytes_str(name), row, &key), 0);
     world_finish(&w->nodes[0], &t);

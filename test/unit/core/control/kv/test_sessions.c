@@ -567,8 +567,8 @@ static struct ulid open_for_takeover(struct world *w)
     world_pass(w, KITH_SEC);
     do {
         id = open_session(w, 0, &(struct session_row){.ttl_ms = 60000, .unwatched = true});
-        assert_true(place_next_coordinator(&w->nodes[0].control->context.catalog, &id,
-                                           &w->nodes[0].id, 1, &heir));
+        assert_true(coordinator_find_next(&w->nodes[0].control->context.catalog, &id,
+                                          &w->nodes[0].id, 1, &heir));
     } while (!ulid_equal(&heir, &w->nodes[2].id));
     world_pass(w, KITH_SEC);
     return id;

@@ -242,7 +242,7 @@ static bool has_way(struct spot from, struct spot to)
     for (uint32_t k = 0; k < plan->services_n; k++) {
         const struct plan_service *s = &plan->services[k];
 
-        if (ipv4_listed(s->backends, s->backends_n, to.process->address) &&
+        if (ipv4_is_listed(s->backends, s->backends_n, to.process->address) &&
             is_member(from, s->address))
             return true;
     }
@@ -277,7 +277,7 @@ static void check_isolation(void)
 static uint32_t resolve(struct spot at, const char *name)
 {
     const struct network_plan *plan = &story.kernels[at.host].plan;
-    const struct plan_container *asker = network_names_container(plan, at.process->address);
+    const struct plan_container *asker = network_names_find_container(plan, at.process->address);
 
     require(asker, "a container is not in its host's plan");
     struct name_span found = network_names_find(plan, asker, bytes_str(name));
@@ -292,8 +292,8 @@ static bool is_backend(struct spot from, uint32_t service, struct spot to)
 
     for (uint32_t k = 0; k < plan->services_n; k++) {
         if (plan->services[k].address == service)
-            return ipv4_listed(plan->services[k].backends, plan->services[k].backends_n,
-                               to.process->address);
+            return ipv4_is_listed(plan->services[k].backends, plan->services[k].backends_n,
+                                  to.process->address);
     }
     return false;
 }

@@ -288,7 +288,8 @@ static void test_impact_of_losing_a_shared_host_is_predicted(void **state)
     struct node *n = &w->nodes[(lost + 1) % 4];
     struct turn t = world_begin(n);
 
-    what_if_lost(&n->control->place, &n->control->context, &t, &w->nodes[lost].id, 1, &said, &mem);
+    what_if_simulate_loss(&n->control->place, &n->control->context, &t, &w->nodes[lost].id, 1,
+                          &said, &mem);
     world_finish(n, &t);
     assert_int_equal(said.outcomes[WHAT_IF_MOVES], 3);
     world_kill(w, lost);

@@ -85,7 +85,7 @@ static void foretell(struct story *s, const struct service_spec *spec)
     struct node *n = &s->w->nodes[anybody(s)];
     struct turn t = world_begin(n);
 
-    what_if_applied(&n->control->place, &n->control->context, &t, spec, 1, note, s);
+    what_if_simulate_apply(&n->control->place, &n->control->context, &t, spec, 1, note, s);
     world_finish(n, &t);
 }
 

@@ -4,9 +4,10 @@
 
 #include "test.h"
 
-static struct leftover host(uint64_t cpu, uint8_t units)
+static struct free_resources host(uint64_t cpu, uint8_t units)
 {
-    struct leftover h = {.cpu_millis = cpu, .memory_bytes = 1000, .units_n = units, .model = 1};
+    struct free_resources h = {
+        .cpu_millis = cpu, .memory_bytes = 1000, .units_n = units, .model = 1};
 
     for (uint8_t k = 0; k < units; k++)
         h.units[k] = DEVICE_WHOLE;
@@ -21,24 +22,24 @@ static struct device_demand gpu(uint32_t devices)
 static void demand_fits_only_within_free_devices(void **state)
 {
     (void)state;
-    struct leftover h = host(4000, 2);
+    struct free_resources h = host(4000, 2);
 
-    assert_true(leftover_fits(&h, &(struct device_demand){.cpu_millis = 4000}));
-    assert_false(leftover_fits(&h, &(struct device_demand){.cpu_millis = 4001}));
-    assert_false(leftover_fits(&h, &(struct device_demand){.memory_bytes = 1001}));
-    assert_true(leftover_fits(&h, &(struct device_demand){.devices = 2000, .models = 3}));
-    assert_false(leftover_fits(&h, &(struct device_demand){.devices = 3000}));
-    assert_false(leftover_fits(&h, &(struct device_demand){.devices = 100, .models = 2}));
+    assert_true(fragment_demand_fits(&h, &(struct device_demand){.cpu_millis = 4000}));
+    assert_false(fragment_demand_fits(&h, &(struct device_demand){.cpu_millis = 4001}));
+    assert_false(fragment_demand_fits(&h, &(struct device_demand){.memory_bytes = 1001}));
+    assert_true(fragment_demand_fits(&h, &(struct device_demand){.devices = 2000, .models = 3}));
+    assert_false(fragment_demand_fits(&h, &(struct device_demand){.devices = 3000}));
+    assert_false(fragment_demand_fits(&h, &(struct device_demand){.devices = 100, .models = 2}));
     h.units[0] = h.units[1] = 400;
-    assert_true(leftover_fits(&h, &(struct device_demand){.devices = 400}));
+    assert_true(fragment_demand_fits(&h, &(struct device_demand){.devices = 400}));
     /* A fractional request cannot span two devices. */
-    assert_false(leftover_fits(&h, &(struct device_demand){.devices = 500}));
+    assert_false(fragment_demand_fits(&h, &(struct device_demand){.devices = 500}));
 }
 
 static void fractions_are_packed_onto_a_partly_used_device(void **state)
 {
     (void)state;
-    struct leftover h = host(8000, 3);
+    struct free_resources h = host(8000, 3);
     struct demand_mix mix = {0};
     struct device_demand half = gpu(500), whole = gpu(1000);
     uint32_t first, second;
@@ -48,19 +49,19 @@ static void fractions_are_packed_onto_a_partly_used_device(void **state)
     fragment_reserve(&h, &half, &mix, &first);
     fragment_reserve(&h, &half, &mix, &second);
     assert_int_equal(first, second);
-    assert_true(leftover_fits(&h, &(struct device_demand){.devices = 2000}));
+    assert_true(fragment_demand_fits(&h, &(struct device_demand){.devices = 2000}));
 }
 
 static void devices_without_free_cpu_are_stranded(void **state)
 {
     (void)state;
-    struct leftover h = host(1000, 2);
+    struct free_resources h = host(1000, 2);
     struct demand_mix mix = {0};
     struct device_demand whole = gpu(1000);
     uint32_t units;
 
     demand_mix_add(&mix, &whole, 3);
-    assert_int_equal(fragment_of(&h, &mix), 0);
+    assert_int_equal(fragment_measure(&h, &mix), 0);
     assert_int_equal(fragment_reserve(&h, &whole, &mix, &units), 3 * 1000); /* the other one */
 }
 
@@ -71,7 +72,7 @@ static void releasing_everything_restores_the_capacity(void **state)
     struct rng rng;
 
     for (uint64_t seed = 1; seed <= 200; seed++) {
-        struct leftover all = host(32000, 8), h = all;
+        struct free_resources all = host(32000, 8), h = all;
         struct demand_mix mix = {0};
         struct device_demand wants[40];
         uint32_t units[40], n = 0;
@@ -83,7 +84,7 @@ static void releasing_everything_restores_the_capacity(void **state)
                 gpu(whole ? whole * 1000 : 50 + (uint32_t)rng_below(&rng, 900));
 
             demand_mix_add(&mix, &want, 1);
-            if (n < 40 && leftover_fits(&h, &want)) {
+            if (n < 40 && fragment_demand_fits(&h, &want)) {
                 (void)fragment_reserve(&h, &want, &mix, &units[n]);
                 assert_int_equal(__builtin_popcount(units[n]), whole ? whole : 1);
                 wants[n++] = want;

@@ -273,7 +273,7 @@ static void test_a_host_that_refused_has_no_data(void **state)
     world_apply(w, 0, &spec, 1);
     world_run(w, 10 * KITH_SEC);
     assert_int_equal(world_running(w, "db"), 0);
-    const struct placement *p = service_placements(world_service(w, 0, "db"));
+    const struct placement *p = service_first_placement(world_service(w, 0, "db"));
     struct data_location is = hold_locate(&w->nodes[0].control->context.catalog, p);
 
     assert_true(ulid_is_zero(&is.node));

@@ -17,13 +17,13 @@ static void test_all_hosts_choose_the_same_coordinator(void **state)
     for (unsigned k = 0; k < 50; k++) {
         struct ulid service = {.b = {(uint8_t)k, 7}}, first, other;
 
-        assert_true(place_coordinator(&w->nodes[0].control->context.catalog, &service, &first));
+        assert_true(coordinator_find(&w->nodes[0].control->context.catalog, &service, &first));
         for (unsigned n = 1; n < 5; n++) {
-            assert_true(place_coordinator(&w->nodes[n].control->context.catalog, &service, &other));
+            assert_true(coordinator_find(&w->nodes[n].control->context.catalog, &service, &other));
             assert_true(ulid_equal(&first, &other));
         }
         for (unsigned n = 0; n < 5; n++)
-            assert_int_equal(place_coordinates(&w->nodes[n].control->context.catalog, &service),
+            assert_int_equal(coordinator_is_self(&w->nodes[n].control->context.catalog, &service),
                              ulid_equal(&first, &w->nodes[n].id));
         decides[first.b[2]]++;
     }
@@ -44,17 +44,17 @@ static void test_host_declared_dead_places_nothing(void **state)
         struct ulid service = {.b = {(uint8_t)k, 7}}, ret;
 
         for (unsigned n = 0; n < 3; n++) {
-            assert_true(place_coordinator(&w->nodes[n].control->context.catalog, &service, &ret));
+            assert_true(coordinator_find(&w->nodes[n].control->context.catalog, &service, &ret));
             assert_false(ulid_equal(&ret, &w->nodes[1].id));
         }
-        assert_false(place_coordinates(&w->nodes[1].control->context.catalog, &service));
+        assert_false(coordinator_is_self(&w->nodes[1].control->context.catalog, &service));
     }
     world_revive(w, 1);
     world_run(w, KITH_SEC);
     for (unsigned k = 0; k < 50; k++) {
         struct ulid service = {.b = {(uint8_t)k, 7}}, ret;
 
-        assert_true(place_coordinator(&w->nodes[1].control->context.catalog, &service, &ret));
+        assert_true(coordinator_find(&w->nodes[1].control->context.catalog, &service, &ret));
         decides += ulid_equal(&ret, &w->nodes[1].id);
     }
     assert_int_not_equal(decides, 0);
@@ -71,11 +71,11 @@ static void test_lone_host_declared_dead_still_places(void **state)
     world_dead(w, 0, 1);
     world_dead(w, 2, 1);
     world_run(w, KITH_SEC);
-    assert_int_equal(members_alive(w->nodes[1].members), 0);
+    assert_int_equal(members_alive_count(w->nodes[1].members), 0);
     for (unsigned n = 0; n < 3; n++) {
-        assert_true(place_coordinator(&w->nodes[n].control->context.catalog, &service, &ret));
+        assert_true(coordinator_find(&w->nodes[n].control->context.catalog, &service, &ret));
         assert_true(ulid_equal(&ret, &w->nodes[n].id));
-        assert_true(place_coordinates(&w->nodes[n].control->context.catalog, &service));
+        assert_true(coordinator_is_self(&w->nodes[n].control->context.catalog, &service));
     }
     world_free(w);
 }
@@ -223,7 +223,7 @@ static void test_a_decision_keeps_its_reasons(void **state)
 
     world_apply(w, 0, &spec, 1);
     world_until(w, world_healthy(w, 0, "redis") == 1, 5 * KITH_SEC);
-    p = service_placements(world_service(w, 1, "redis"));
+    p = service_first_placement(world_service(w, 1, "redis"));
     assert_int_equal(p->epoch, 1);
     assert_true(p->row.reasons_n >= 3);
     assert_true(bytes_equal_str(p->row.reasons[0], "the slot is new"));
@@ -276,7 +276,7 @@ static void test_recent_placement_by_another_coordinator_is_kept(void **state)
         w = world_new(3);
         world_apply(w, 0, &spec, 1);
         world_until(w, world_healthy(w, 0, name) == 1, KITH_SEC);
-        p = service_placements(world_service(w, 0, name));
+        p = service_first_placement(world_service(w, 0, name));
         if (!ulid_equal(&p->row.coordinator, &p->row.node))
             break;
         world_free(w);
@@ -287,10 +287,10 @@ static void test_recent_placement_by_another_coordinator_is_kept(void **state)
     assert_true(host < 3 && decided < 3 && host != decided);
     world_kill(w, decided); /* first: else it decides once more before it goes */
     world_kill(w, host);
-    world_run(w, PLACE_CONTEST / 2);
+    world_run(w, PLACE_OVERRIDE_DELAY / 2);
     assert_int_equal(world_running(w, name), 0);
-    world_until(w, world_running(w, name) == 1, PLACE_CONTEST);
-    assert_true(w->now_us - placed_us >= PLACE_CONTEST - 100 * KITH_MS);
+    world_until(w, world_running(w, name) == 1, PLACE_OVERRIDE_DELAY);
+    assert_true(w->now_us - placed_us >= PLACE_OVERRIDE_DELAY - 100 * KITH_MS);
     assert_int_equal(world_running_on(w, 3 - host - decided, name), 1);
     world_free(w);
 }
@@ -339,11 +339,11 @@ static void test_preferred_host_does_not_get_every_instance(void **state)
     struct tally_host liked = {.node = w->nodes[0].id, .preferences = 1};
     struct tally_host other = {.node = w->nodes[1].id};
 
-    assert_true(tally_better(c, s, &slot, &liked, &other));
+    assert_true(tally_is_better(c, s, &slot, &liked, &other));
     liked.service_count = 2;
-    assert_false(tally_better(c, s, &slot, &liked, &other));
+    assert_false(tally_is_better(c, s, &slot, &liked, &other));
     other.service_count = 2;
-    assert_true(tally_better(c, s, &slot, &liked, &other));
+    assert_true(tally_is_better(c, s, &slot, &liked, &other));
     world_free(w);
 }
 
@@ -420,7 +420,8 @@ static void test_every_host_means_those_with_the_tags(void **state)
     world_pass(w, 10 * KITH_SEC);
     assert_int_equal(world_healthy(w, 0, "agent"), 2);
     assert_int_equal(
-        service_wanted(&w->nodes[0].control->context.catalog, world_service(w, 0, "agent")), 2);
+        service_wanted_count(&w->nodes[0].control->context.catalog, world_service(w, 0, "agent")),
+        2);
     world_free(w);
 }
 

@@ -11,7 +11,7 @@ static bool some_says(struct world *w, const char *service, const char *part)
 {
     struct placement *p;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(world_service(w, 0, service)))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(world_service(w, 0, service)))
     {
         for (uint32_t k = 0; k < p->row.reasons_n; k++) {
             if (memmem(p->row.reasons[k].data, p->row.reasons[k].len, part, strlen(part)))
@@ -67,7 +67,7 @@ static void test_host_that_often_refused_is_tried_last(void **state)
     assert_true(some_says(w, "web", "starts there failed"));
     struct placement *p;
 
-    TREE_FOREACH_FROM(p, placement_tree, service_placements(world_service(w, 0, "web")))
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(world_service(w, 0, "web")))
     {
         uint32_t number = slot_number(&p->slot);
 

@@ -200,8 +200,8 @@ static void test_run_survives_coordinator_loss_at_its_start_time(void **state)
         world_trait(w, "redis", TRAIT_FINISHES);
         world_apply(w, 0, &spec, 1);
         world_pass(w, 10 * KITH_SEC - 30 * KITH_MS + late_ms * KITH_MS);
-        assert_true(place_coordinator(&w->nodes[0].control->context.catalog,
-                                      &world_service(w, 0, "redis")->id, &who));
+        assert_true(coordinator_find(&w->nodes[0].control->context.catalog,
+                                     &world_service(w, 0, "redis")->id, &who));
         for (unsigned k = 0; k < 3; k++) {
             if (ulid_equal(&w->nodes[k].id, &who))
                 world_power_off(w, k);
@@ -295,7 +295,7 @@ static void test_schedule_follows_its_time_zone(void **state)
     struct service_spec spec = job((struct job_spec){.kind = JOB_KIND_CRON,
                                                      .cron = bytes_str("30 2 * * *"),
                                                      .zone = bytes_str("Europe/Berlin")});
-    int64_t change_s = civil_days((struct civil){2027, 10, 31}) * CIVIL_DAY + 3600;
+    int64_t change_s = civil_to_days((struct civil){2027, 10, 31}) * CIVIL_DAY + 3600;
 
     w->now_us = (change_s - 7200) * KITH_SEC; /* 2:30 comes twice in this night */
     world_trait(w, "redis", TRAIT_FINISHES);
@@ -443,8 +443,8 @@ static void test_job_waits_for_its_data_until_overridden(void **state)
     world_power_off(w, lost);
     world_pass(w, KITH_MIN);
     assert_int_equal(starts(w), 1);
-    assert_true(runs_wait_for_data(&w->nodes[left].control->context.catalog,
-                                   world_service(w, left, "redis"), &holder));
+    assert_true(runs_is_waiting_for_data(&w->nodes[left].control->context.catalog,
+                                         world_service(w, left, "redis"), &holder));
     assert_non_null(world_question(
         w, left, WIRE_CHANGE,
         &(struct change){.kind = COMMAND_KIND_MOVE, .service = spec.name, .empty = true}));

@@ -84,13 +84,13 @@ static struct world *with_a_still_host(kith_time surge_us, unsigned *ret_sees)
 
     world_apply(w, 0, &spec, 1);
     world_until(w, world_healthy(w, 0, "s0") == 3, 5 * KITH_SEC);
-    assert_true(place_coordinator(&w->nodes[0].control->context.catalog,
-                                  &world_service(w, 0, "s0")->id, &decides));
+    assert_true(coordinator_find(&w->nodes[0].control->context.catalog,
+                                 &world_service(w, 0, "s0")->id, &decides));
     unsigned still = decides.b[2] == w->nodes[1].id.b[2] ? 2 : 1, sees = 3 - still;
 
     w->nodes[still].still = true;
     for (unsigned k = 0; k < w->nodes_n; k++)
-        control_surge(w->nodes[k].control, w->now_us + surge_us);
+        control_on_report_surge(w->nodes[k].control, w->now_us + surge_us);
     world_change(w, sees, COMMAND_KIND_SCALE, "s0", 6, false);
     *ret_sees = sees;
     return w;

@@ -91,8 +91,8 @@ static void callers_fail(struct world *w, unsigned host)
                              .bad_requests = 30,
                              .bad_errors = 20};
 
-    version_check_mesh_report(&n->control->place, &n->control->context, &t,
-                              &(struct mesh_status){.services = &info, .services_n = 1});
+    version_check_on_mesh_status(&n->control->place, &n->control->context, &t,
+                                 &(struct mesh_status){.services = &info, .services_n = 1});
     world_finish(n, &t);
 }
 
@@ -519,7 +519,7 @@ static void test_rollback_target_can_be_applied(void **state)
     apply(w, world_mode("api", 3, "one"));
     world_run(w, 20 * KITH_SEC);
     assert_false(world_logged(w, "end api", at));
-    applied = service_applied(world_service(w, 2, "api"));
+    applied = service_applied_version(world_service(w, 2, "api"));
     assert_true(ulid_equal(&applied, &world_service(w, 2, "api")->row.spec));
     world_free(w);
 }

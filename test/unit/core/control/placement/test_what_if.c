@@ -39,7 +39,7 @@ static const struct instance *serves(const struct world *w, const struct what_if
     const struct placement *p = catalog_placement(s, &slot->slot);
     const struct instance *i = p ? catalog_placed_instance(c, p) : NULL;
 
-    return i && instance_healthy(c, i) ? i : NULL;
+    return i && instance_is_healthy(c, i) ? i : NULL;
 }
 
 /* For one of its service's slots: which of two goes to which of two hosts is decided by the host that is missed
@@ -85,7 +85,7 @@ static void test_host_loss_matches_the_prediction(void **state)
 
         for (uint32_t k = 0; k < lost_n; k++)
             lost[k] = w->nodes[HOSTS - 1 - k].id;
-        what_if_lost(&c->place, &c->context, &t, lost, lost_n, &said, &mem);
+        what_if_simulate_loss(&c->place, &c->context, &t, lost, lost_n, &said, &mem);
         world_finish(&w->nodes[0], &t);
         for (uint32_t k = 0; k < lost_n; k++)
             power_off(w, HOSTS - 1 - k, (unsigned)rng_below(&rng, HOSTS - lost_n));
@@ -192,7 +192,7 @@ static struct said foresee(struct world *w, const struct service_spec *spec)
     struct turn t = world_begin(&w->nodes[0]);
     struct said said = {0};
 
-    what_if_applied(&c->place, &c->context, &t, spec, 1, note, &said);
+    what_if_simulate_apply(&c->place, &c->context, &t, spec, 1, note, &said);
     world_finish(&w->nodes[0], &t);
     return said;
 }

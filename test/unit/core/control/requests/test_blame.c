@@ -72,11 +72,12 @@ static void overload(struct world *w)
             struct turn t = world_begin(n);
 
             if (k < w->nodes_n)
-                control_measure(n->control, &t,
-                                &(struct event_measure){
-                                    .figures = &cpu, .figures_n = world_running_on(w, k, "web")});
+                control_on_measurements(
+                    n->control, &t,
+                    &(struct event_measure){.figures = &cpu,
+                                            .figures_n = world_running_on(w, k, "web")});
             else
-                control_sample(n->control, &t);
+                control_on_sample(n->control, &t);
             world_finish(n, &t);
             world_pass(w, KITH_SEC);
         }

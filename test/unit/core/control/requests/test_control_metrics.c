@@ -79,7 +79,7 @@ static void measure(struct world *w, unsigned node)
 {
     struct turn t = world_begin(&w->nodes[node]);
 
-    control_measure(w->nodes[node].control, &t, &(struct event_measure){0});
+    control_on_measurements(w->nodes[node].control, &t, &(struct event_measure){0});
     world_finish(&w->nodes[node], &t);
 }
 

@@ -183,7 +183,7 @@ static void expect_failure(struct world *w, const char *what, const char *expect
     struct arena mem = {0};
 
     assert_null(find_instance(c, bytes_str(what)));
-    assert_string_equal(find_instance_failure(c, bytes_str(what), &mem), expected);
+    assert_string_equal(find_instance_error_text(c, bytes_str(what), &mem), expected);
     arena_deinit(&mem);
 }
 
@@ -501,7 +501,7 @@ static void test_counters_report_object_counts(void **state)
     struct info info = {0};
     struct turn t = world_begin(&w->nodes[0]);
 
-    control_counters(w->nodes[0].control, &t, &info, &mem);
+    control_add_counters(w->nodes[0].control, &t, &info, &mem);
     world_finish(&w->nodes[0], &t);
     assert_int_equal(counted(&info, "services"), 2);
     assert_int_equal(counted(&info, "commands.accepted"), 1);

@@ -64,7 +64,7 @@ static void test_exit_lowers_the_score_for_ten_minutes(void **state)
     shell_exit(n, shell_find(n, instance_id(service_first_instance(world_service(w, 0, "db")))), 1);
     world_pass(w, 10 * KITH_SEC);
     assert_int_equal(health(w, "db")->score, 80);
-    world_pass(w, SCORE_STEADY);
+    world_pass(w, SCORE_STEADY_AFTER);
     assert_int_equal(health(w, "db")->score, 100);
     world_free(w);
 }

@@ -18,10 +18,10 @@ static void size_follows_usage_within_bounds(void **unused)
     struct instance_size to;
 
     (void)unused;
-    assert_true(resizing_wanted(
+    assert_true(resizing_recommend(
         &web, &(struct instance_size){.cpu_millis = 303, .memory_bytes = 100 * MIB + 1}, &to));
     assert_true(to.cpu_millis == 310 && to.memory_bytes == 101 * MIB);
-    assert_true(resizing_wanted(
+    assert_true(resizing_recommend(
         &web, &(struct instance_size){.cpu_millis = 9000, .memory_bytes = MIB}, &to));
     assert_true(to.cpu_millis == 2000 && to.memory_bytes == 64 * MIB);
 }
@@ -31,10 +31,10 @@ static void small_or_unknown_differences_change_nothing(void **unused)
     struct instance_size to;
 
     (void)unused;
-    assert_false(resizing_wanted(
+    assert_false(resizing_recommend(
         &web, &(struct instance_size){.cpu_millis = 1090, .memory_bytes = 470 * MIB}, &to));
-    assert_false(resizing_wanted(&web, &(struct instance_size){0}, &to));
-    assert_true(resizing_wanted(&web, &(struct instance_size){.cpu_millis = 500}, &to));
+    assert_false(resizing_recommend(&web, &(struct instance_size){0}, &to));
+    assert_true(resizing_recommend(&web, &(struct instance_size){.cpu_millis = 500}, &to));
     assert_true(to.cpu_millis == 500 && to.memory_bytes == 512 * MIB);
 }
 
@@ -45,7 +45,7 @@ static void only_resources_with_bounds_are_resized(void **unused)
 
     (void)unused;
     spec.scale.cpu_min = spec.scale.cpu_max = 0;
-    assert_false(resizing_wanted(&spec, &(struct instance_size){.cpu_millis = 100}, &to));
+    assert_false(resizing_recommend(&spec, &(struct instance_size){.cpu_millis = 100}, &to));
     spec.scale.memory_max = 0;
     assert_false(resizing_is_enabled(&spec.scale));
 }
@@ -58,7 +58,7 @@ static void a_limit_holds(void **unused)
 
     (void)unused;
     spec.limits.memory_bytes = 600 * MIB;
-    assert_true(resizing_wanted(&spec, &(struct instance_size){.memory_bytes = 690 * MIB}, &to));
+    assert_true(resizing_recommend(&spec, &(struct instance_size){.memory_bytes = 690 * MIB}, &to));
     assert_int_equal(to.memory_bytes, 600 * MIB);
 }
 

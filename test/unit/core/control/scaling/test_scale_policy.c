@@ -35,13 +35,13 @@ static struct life begin(uint32_t is)
 static void headroom_grows_with_the_square_root_of_load(void **unused)
 {
     (void)unused;
-    assert_int_equal(scale_wanted(0, false), 0);
-    assert_int_equal(scale_wanted(100, false), 1);
-    assert_int_equal(scale_wanted(1000, false), 2);
-    assert_int_equal(scale_wanted(10000, false), 12);
-    assert_int_equal(scale_wanted(100000, false), 105);
-    assert_int_equal(scale_wanted(100000, true), 108);
-    assert_true(scale_wanted(UINT64_MAX, true) > 1000000);
+    assert_int_equal(scale_count_for_load(0, false), 0);
+    assert_int_equal(scale_count_for_load(100, false), 1);
+    assert_int_equal(scale_count_for_load(1000, false), 2);
+    assert_int_equal(scale_count_for_load(10000, false), 12);
+    assert_int_equal(scale_count_for_load(100000, false), 105);
+    assert_int_equal(scale_count_for_load(100000, true), 108);
+    assert_true(scale_count_for_load(UINT64_MAX, true) > 1000000);
 }
 
 static void scales_up_immediately_and_down_after_a_delay(void **unused)

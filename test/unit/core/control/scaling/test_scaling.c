@@ -36,8 +36,8 @@ static void measure(struct world *w, unsigned percent)
         }
         struct turn t = world_begin(&w->nodes[k]);
 
-        control_measure(w->nodes[k].control, &t,
-                        &(struct event_measure){.figures = figures, .figures_n = n});
+        control_on_measurements(w->nodes[k].control, &t,
+                                &(struct event_measure){.figures = figures, .figures_n = n});
         world_finish(&w->nodes[k], &t);
     }
     world_run(w, KITH_SEC);
@@ -46,7 +46,7 @@ static void measure(struct world *w, unsigned percent)
             continue;
         struct turn t = world_begin(&w->nodes[k]);
 
-        control_sample(w->nodes[k].control, &t);
+        control_on_sample(w->nodes[k].control, &t);
         world_finish(&w->nodes[k], &t);
     }
     world_pass(w, 9 * KITH_SEC);
@@ -113,8 +113,8 @@ static void scaling_continues_after_coordinator_loss(void **state)
     unsigned lost = 0;
 
     measure(w, 100);
-    assert_true(place_coordinator(&w->nodes[0].control->context.catalog,
-                                  &world_service(w, 0, "web")->id, &first));
+    assert_true(coordinator_find(&w->nodes[0].control->context.catalog,
+                                 &world_service(w, 0, "web")->id, &first));
     while (!ulid_equal(&w->nodes[lost].id, &first))
         lost++;
     world_kill(w, lost);
@@ -146,8 +146,8 @@ static void idle_service_stops_despite_coordinator_restarts(void **state)
             measure(w, 0);
         if (++minutes % 4)
             continue;
-        assert_true(place_coordinator(&w->nodes[0].control->context.catalog,
-                                      &world_service(w, 0, "web")->id, &decides));
+        assert_true(coordinator_find(&w->nodes[0].control->context.catalog,
+                                     &world_service(w, 0, "web")->id, &decides));
         for (unsigned k = 0; k < 3; k++) {
             if (ulid_equal(&w->nodes[k].id, &decides))
                 world_restart(w, k);
@@ -177,13 +177,13 @@ static void first_request_scales_up_from_zero_immediately(void **state)
     mesh_status_encode(&said, &status);
     struct turn t = world_begin(&w->nodes[1]);
 
-    control_mesh(w->nodes[1].control, &t, buf_bytes(&said));
+    control_on_mesh_status(w->nodes[1].control, &t, buf_bytes(&said));
     world_finish(&w->nodes[1], &t);
     for (unsigned i = 0; i < 2; i++) {
         world_run(w, KITH_SEC);
         for (unsigned k = 0; k < 3; k++) {
             t = world_begin(&w->nodes[k]);
-            control_sample(w->nodes[k].control, &t);
+            control_on_sample(w->nodes[k].control, &t);
             world_finish(&w->nodes[k], &t);
         }
     }
@@ -252,15 +252,15 @@ static void measure_needs(struct world *w, uint64_t cpu_millis, uint64_t memory_
     for (unsigned k = 0; k < w->nodes_n; k++) {
         struct turn t = world_begin(&w->nodes[k]);
 
-        control_measure(w->nodes[k].control, &t,
-                        &(struct event_measure){.figures = figures, .figures_n = 3});
+        control_on_measurements(w->nodes[k].control, &t,
+                                &(struct event_measure){.figures = figures, .figures_n = 3});
         world_finish(&w->nodes[k], &t);
     }
     world_run(w, KITH_SEC);
     for (unsigned k = 0; k < w->nodes_n; k++) {
         struct turn t = world_begin(&w->nodes[k]);
 
-        control_sample(w->nodes[k].control, &t);
+        control_on_sample(w->nodes[k].control, &t);
         world_finish(&w->nodes[k], &t);
     }
     world_run(w, 9 * KITH_SEC);

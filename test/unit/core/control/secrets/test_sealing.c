@@ -51,9 +51,9 @@ static void put(struct world *w, unsigned node, unsigned sealed_for, const char 
 
     count++;
     memcpy(key.b + 1, &count, sizeof(count));
-    assert_true(sealed_key(box, &key, &keys[sealed_for].public_key, &key));
+    assert_true(sealed_key_make(box, &key, &keys[sealed_for].public_key, &key));
     put_secret_encode(&out, &(struct put_secret){.name = bytes_str(name),
-                                                 .value = sealed_value(
+                                                 .value = sealed_value_make(
                                                      bytes_str(name), bytes_str(value), &key, &mem),
                                                  .key = bytes_of(box, sizeof(box))});
     world_request(w, node, WIRE_PUT_SECRET, buf_bytes(&out));
@@ -87,8 +87,8 @@ static const char *opened(struct world *w, unsigned node, const struct curve_pai
     struct arena mem = {0};
     struct key32 key;
 
-    if (keyring_secret(&secret, w->nodes[node].state, bytes_str(name)) &&
-        keyring_value_key(&key, w->nodes[node].state, with, &secret))
+    if (keyring_read_secret(&secret, w->nodes[node].state, bytes_str(name)) &&
+        keyring_open_value_key(&key, w->nodes[node].state, with, &secret))
         assert_true(sealed_value_open(&value, bytes_str(name), secret.value, &key, &mem));
     snprintf(text, sizeof(text), BYTES_FMT, BYTES_ARG(value));
     arena_deinit(&mem);
@@ -114,7 +114,7 @@ static struct secret_row row_of(struct world *w, unsigned node, const char *name
 {
     struct secret_row secret;
 
-    assert_true(keyring_secret(&secret, w->nodes[node].state, bytes_str(name)));
+    assert_true(keyring_read_secret(&secret, w->nodes[node].state, bytes_str(name)));
     return secret;
 }
 

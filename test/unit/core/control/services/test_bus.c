@@ -123,8 +123,8 @@ static void test_rule_service_learns_which_functions_are_idempotent(void **state
     assert_string_equal(resolve(&v, "${messages.callable}", &mem),
                         "{\"functions\": [\n{\"name\": \"shop.price\", \"pure\": false, "
                         "\"idempotent\": true, \"program\": false}]}\n");
-    assert_true(bus_value_known(&rules, bytes_str("callable")));
-    assert_false(bus_value_known(&web, bytes_str("callable")));
+    assert_true(bus_value_is_allowed(&rules, bytes_str("callable")));
+    assert_false(bus_value_is_allowed(&web, bytes_str("callable")));
     arena_deinit(&mem);
     world_free(w);
 }
@@ -136,13 +136,13 @@ static void test_credentials_are_available_only_to_their_owners(void **state)
     struct service_spec web = with_bus("web"), other = world_spec("other", 1, NULL),
                         bus = world_spec(BUS_SERVICE, 1, NULL);
 
-    assert_true(bus_value_known(&web, bytes_str("key")));
-    assert_true(bus_value_known(&other, bytes_str("authority")));
-    assert_false(bus_value_known(&other, bytes_str("key")));
-    assert_false(bus_value_known(&web, bytes_str("certificate")));
-    assert_false(bus_value_known(&web, bytes_str("accounts")));
-    assert_false(bus_value_known(&bus, bytes_str("other")));
-    assert_true(bus_value_known(&bus, bytes_str("certificate")));
+    assert_true(bus_value_is_allowed(&web, bytes_str("key")));
+    assert_true(bus_value_is_allowed(&other, bytes_str("authority")));
+    assert_false(bus_value_is_allowed(&other, bytes_str("key")));
+    assert_false(bus_value_is_allowed(&web, bytes_str("certificate")));
+    assert_false(bus_value_is_allowed(&web, bytes_str("accounts")));
+    assert_false(bus_value_is_allowed(&bus, bytes_str("other")));
+    assert_true(bus_value_is_allowed(&bus, bytes_str("certificate")));
 }
 
 int main(void)

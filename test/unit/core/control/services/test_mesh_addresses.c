@@ -13,13 +13,13 @@ static void each_name_gets_a_unique_number(void **state)
 
     for (unsigned i = 0; i < MESH_NUMBERS; i++) {
         snprintf(name, sizeof(name), "s%u", i);
-        uint16_t number = mesh_number(m, bytes_str(name));
+        uint16_t number = mesh_ensure_number(m, bytes_str(name));
 
         assert_in_range(number, 1, MESH_NUMBERS);
         assert_int_equal(taken[number]++, 0);
     }
-    assert_int_equal(mesh_number(m, bytes_str("one-more")), 0);
-    assert_int_equal(taken[mesh_number(m, bytes_str("s7"))], 1); /* the same again */
+    assert_int_equal(mesh_ensure_number(m, bytes_str("one-more")), 0);
+    assert_int_equal(taken[mesh_ensure_number(m, bytes_str("s7"))], 1); /* the same again */
     mesh_addresses_free(m);
 }
 
@@ -35,8 +35,8 @@ static void a_number_outlives_the_daemon(void **state)
     struct mesh_addresses *m = mesh_addresses_new();
     struct buf text = {0};
 
-    mesh_addresses_start(m, &(struct event_start){.locals = rows, .locals_n = 3});
-    assert_int_equal(mesh_number(m, bytes_str("web")), 0x1234);
+    mesh_addresses_load(m, &(struct event_start){.locals = rows, .locals_n = 3});
+    assert_int_equal(mesh_ensure_number(m, bytes_str("web")), 0x1234);
     mesh_address_print(&text, 0x1234);
     assert_string_equal(buf_cstr(&text), "127.77.18.52:5480");
     assert_true(bytes_equal_str(mesh_addresses_next(m, (struct bytes){0}), "web"));
@@ -55,19 +55,19 @@ static void callers_keep_their_addresses(void **state)
     struct mesh_addresses *m = mesh_addresses_new();
     struct arena mem = {0};
     uint32_t n;
-    const struct pair *first = mesh_callers(m, &api, &n, &mem);
+    const struct pair *first = mesh_list_callers(m, &api, &n, &mem);
 
     assert_int_equal(n, 2);
-    (void)mesh_callers(m, &other, &n, &mem);
+    (void)mesh_list_callers(m, &other, &n, &mem);
     api.mesh.allow_n = 1; /* admin may no more */
-    const struct pair *second = mesh_callers(m, &api, &n, &mem);
+    const struct pair *second = mesh_list_callers(m, &api, &n, &mem);
 
     assert_int_equal(n, 2);
     assert_true(bytes_equal(second[0].value, first[0].value));
     assert_true(bytes_equal(second[1].value, first[1].value));
     assert_int_equal(second[1].key.len, 0);
     api.mesh.allow_n = 0; /* everybody may */
-    (void)mesh_callers(m, &api, &n, &mem);
+    (void)mesh_list_callers(m, &api, &n, &mem);
     assert_int_equal(n, 2);
     arena_deinit(&mem);
     mesh_addresses_free(m);

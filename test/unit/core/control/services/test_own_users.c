@@ -52,7 +52,7 @@ static void user_ids_are_not_shared_between_services(void **state)
     victim.own_user = assigned(w, spec, /* limited= */ true); /* the first that this seed draws */
     world_apply(w, 0, &victim, 1);
     assert_int_equal(id_of(w, "victim"), victim.own_user);
-    const uint32_t wishes[] = {0, 1, victim.own_user, own_user_builtin(bytes_str("kith-nats"))};
+    const uint32_t wishes[] = {0, 1, victim.own_user, own_user_builtin_id(bytes_str("kith-nats"))};
 
     for (size_t i = 0; i < sizeof(wishes) / sizeof(*wishes); i++) {
         spec.own_user = wishes[i];
@@ -73,11 +73,11 @@ static void the_text_names_the_id(void **state)
     struct arena mem = {0};
 
     (void)state;
-    assert_true(bytes_equal_str(own_users_text(&spec, &mem), "60900:60900"));
+    assert_true(bytes_equal_str(own_users_format(&spec, &mem), "60900:60900"));
     spec.user = bytes_str("nats");
-    assert_true(bytes_equal_str(own_users_text(&spec, &mem), "nats"));
+    assert_true(bytes_equal_str(own_users_format(&spec, &mem), "nats"));
     spec.own_user = OWN_USER_FIRST;
-    assert_int_equal(own_user_parse(own_users_text(&spec, &mem)), OWN_USER_FIRST);
+    assert_int_equal(own_user_parse(own_users_format(&spec, &mem)), OWN_USER_FIRST);
     for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
         assert_int_equal(own_user_parse(bytes_str(others[i])), 0);
     arena_deinit(&mem);

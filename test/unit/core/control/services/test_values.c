@@ -67,13 +67,13 @@ static void test_hash_covers_only_the_endpoints(void **state)
 
     assert_int_equal(values_hash(a, &redis), 0);
     before = values_hash(a, &api);
-    assert_false(values_settled(a, &api, w->now_us, &at_us));
+    assert_false(values_are_stable(a, &api, w->now_us, &at_us));
     world_apply(w, 0, &redis, 1);
     world_until(w, world_healthy(w, 0, "redis") == 1 && world_healthy(w, 1, "redis") == 1,
                 5 * KITH_SEC);
     assert_true(values_hash(a, &api) != before);
     assert_true(values_hash(a, &api) == values_hash(b, &api)); /* on every host */
-    assert_true(values_settled(a, &api, w->now_us, &at_us));
+    assert_true(values_are_stable(a, &api, w->now_us, &at_us));
     /* half of what is wanted is relied on only after a while */
     world_trait(w, "redis", TRAIT_BROKEN);
     world_change(w, 0, COMMAND_KIND_SCALE, "redis", 2, false);
@@ -81,9 +81,10 @@ static void test_hash_covers_only_the_endpoints(void **state)
     const struct service *s = catalog_find(a, bytes_str("redis"));
 
     at_us = KITH_NEVER;
-    assert_false(values_settled(a, &api, s->healthy_changed_us + SERVICE_SETTLE - 1, &at_us));
-    assert_true(at_us == s->healthy_changed_us + SERVICE_SETTLE);
-    assert_true(values_settled(a, &api, at_us, &at_us));
+    assert_false(
+        values_are_stable(a, &api, s->healthy_changed_us + SERVICE_STABLE_TIME - 1, &at_us));
+    assert_true(at_us == s->healthy_changed_us + SERVICE_STABLE_TIME);
+    assert_true(values_are_stable(a, &api, at_us, &at_us));
     world_free(w);
 }
 
@@ -105,16 +106,17 @@ static void test_optional_dependency_does_not_block_resolution(void **state)
     api.env_n = 2;
     world_apply(w, 0, specs, 1);
     world_until(w, world_healthy(w, 0, "redis") == 1, 5 * KITH_SEC);
-    assert_true(values_settled(c, &api, w->now_us, &at_us)); /* there is no cache */
+    assert_true(values_are_stable(c, &api, w->now_us, &at_us)); /* there is no cache */
     world_trait(w, "cache", TRAIT_SICK);
     world_apply(w, 0, &specs[1], 1);
     world_run(w, 10 * KITH_SEC);
     const struct service *cache = catalog_find(c, bytes_str("cache"));
 
     at_us = KITH_NEVER;
-    assert_true(values_settled(c, &api, cache->healthy_changed_us + VALUES_ABSENT_AFTER, &at_us));
+    assert_true(
+        values_are_stable(c, &api, cache->healthy_changed_us + VALUES_ABSENT_AFTER, &at_us));
     assert_false(
-        values_settled(c, &api, cache->healthy_changed_us + VALUES_ABSENT_AFTER - 1, &at_us));
+        values_are_stable(c, &api, cache->healthy_changed_us + VALUES_ABSENT_AFTER - 1, &at_us));
     assert_true(at_us == cache->healthy_changed_us + VALUES_ABSENT_AFTER);
     world_free(w);
 }

@@ -51,7 +51,7 @@ static void a_first_start_waits_without_limit(void **state)
 
     (void)state;
     apply(w, "sick", "one", /* optional= */ false);
-    world_pass(w, 3 * START_ORDER_COLD);
+    world_pass(w, 3 * START_ORDER_BOOT_WAIT);
     assert_int_equal(world_running(w, "shop-app"), 0);
     apply(w, "one", "one", /* optional= */ false);
     world_until(w, world_healthy(w, 0, "shop-app") == 1, SOON);
@@ -105,10 +105,10 @@ static void a_cold_start_waits_for_a_while(void **state)
     make_db_unhealthy(w);
     world_power_off(w, 0);
     world_restart_empty(w, 0);
-    world_pass(w, START_ORDER_COLD / 2);
+    world_pass(w, START_ORDER_BOOT_WAIT / 2);
     assert_int_equal(world_running(w, "shop-db"), 1);
     assert_int_equal(world_running(w, "shop-app"), 0);
-    world_until(w, world_running(w, "shop-app") == 1, START_ORDER_COLD);
+    world_until(w, world_running(w, "shop-app") == 1, START_ORDER_BOOT_WAIT);
     world_free(w);
 }
 
@@ -120,7 +120,7 @@ static void a_version_that_exits_with_an_error_is_rolled_back(void **state)
     apply(w, "one", "crash", /* optional= */ false);
     world_pass(w, SOON);
     const struct service *app = world_service(w, 0, "shop-app");
-    struct ulid applied = service_applied(app);
+    struct ulid applied = service_applied_version(app);
 
     assert_false(ulid_equal(&applied, &app->row.spec));
     assert_int_equal(world_with(w, "shop-app", "MODE=one"), 1);

@@ -756,12 +756,12 @@ static void test_a_stop_of_the_cluster_sends_a_final_pass(void **state)
     struct story s = begin();
 
     world_change(s.w, s.third, COMMAND_KIND_STOP_ALL, "", 0, /* cascade= */ true);
-    world_until(s.w, !world_running(s.w, "db") && control_idle(s.w->nodes[s.home].control),
+    world_until(s.w, !world_running(s.w, "db") && control_is_idle(s.w->nodes[s.home].control),
                 10 * KITH_SEC);
     const struct volume *v = cluster_volume(s.w, s.home, "aa");
 
     assert_true(
-        copy_row_for(s.w->nodes[s.home].state, v->pool.standbys, v, &s.w->kept).snapshot.final);
+        copy_row_clamped(s.w->nodes[s.home].state, v->pool.standbys, v, &s.w->kept).snapshot.final);
     cluster_free(s.w);
 }
 

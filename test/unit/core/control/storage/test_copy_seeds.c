@@ -93,7 +93,7 @@ static uint64_t count_progress(const struct world *w)
     uint64_t progress = pool_disks_counts(w).tasks;
 
     for (unsigned k = 0; k < w->nodes_n; k++)
-        progress += w->nodes[k].up ? w->nodes[k].control->context.catalog.volumes.number : 0;
+        progress += w->nodes[k].up ? w->nodes[k].control->context.catalog.volumes.sequence : 0;
     return progress;
 }
 

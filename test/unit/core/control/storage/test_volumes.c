@@ -285,10 +285,12 @@ static void test_a_rebooted_home_waits_only_as_long_as_needed(void **state)
     (void)state;
     kith_time slack_us = 100 * KITH_MS, late_us = 4 * KITH_SEC;
 
-    assert_in_range(start_after_reboot(HOSTS, KITH_MS), HOST_HOLD, HOST_HOLD + slack_us);
+    assert_in_range(start_after_reboot(HOSTS, KITH_MS), HOST_RESTART_DELAY,
+                    HOST_RESTART_DELAY + slack_us);
     assert_in_range(start_after_reboot(HOSTS, late_us), late_us, late_us + slack_us);
     assert_in_range(start_after_reboot(HOSTS, KITH_NEVER), HOST_CATCH_UP, HOST_CATCH_UP + slack_us);
-    assert_in_range(start_after_reboot(1, KITH_NEVER), HOST_HOLD, HOST_HOLD + slack_us);
+    assert_in_range(start_after_reboot(1, KITH_NEVER), HOST_RESTART_DELAY,
+                    HOST_RESTART_DELAY + slack_us);
 }
 
 static void test_a_new_replica_waits_for_a_lost_home(void **state)

@@ -13,7 +13,7 @@ static void pass(struct world *w, kith_time us)
                 continue;
             struct turn t = world_begin(n);
 
-            control_sample(n->control, &t);
+            control_on_sample(n->control, &t);
             world_finish(n, &t);
         }
     }
@@ -56,7 +56,7 @@ static struct export_info shown(struct world *w, unsigned asked, unsigned about)
 
 static bool has_row(struct world *w, unsigned about)
 {
-    return exporting_stored(w->nodes[0].state, &w->nodes[about].id, &w->kept).exports_n > 0;
+    return exporting_read_status(w->nodes[0].state, &w->nodes[about].id, &w->kept).exports_n > 0;
 }
 
 static void a_failure_is_replicated_soon_and_counts_rarely(void **state)
@@ -82,7 +82,7 @@ static void a_failure_is_replicated_soon_and_counts_rarely(void **state)
 static bool reports_cluster(struct node *n)
 {
     struct turn t = world_begin(n);
-    bool reports = exporting_reports_cluster(&n->control->context, &t);
+    bool reports = exporting_is_cluster_reporter(&n->control->context, &t);
 
     world_finish(n, &t);
     return reports;

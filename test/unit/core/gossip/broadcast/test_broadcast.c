@@ -88,7 +88,7 @@ static void out_of_band_frames_do_not_delay_payloads(void **unused)
     struct view v;
     struct bytes load = bytes_str("load");
     in_the_tree(&v);
-    int slot = neighbours_slot(&v.links, &(struct ulid){.b[15] = 6});
+    int slot = neighbours_find_slot(&v.links, &(struct ulid){.b[15] = 6});
     neighbours_send_reverse(&v.links, &v.turn, slot, WIRE_LOAD_BATCH, load);
     assert_int_equal(view_sent(&v, 6, WIRE_LOAD_BATCH), 1); /* it has not pinged yet */
     view_forget(&v);
@@ -129,9 +129,9 @@ static void announcement_from_a_lazy_neighbour_is_pulled_late(void **unused)
     struct view v;
     in_the_tree(&v);
     view_have(&v, 8, 2, SEQ(1, 1));
-    view_wait(&v, BROADCAST_LATE - 1);
+    view_wait(&v, BROADCAST_LAZY_WAIT - 1);
     assert_int_equal(view_sent(&v, 8, WIRE_GRAFT), 0);
-    view_wait(&v, BROADCAST_LATE_MAX - BROADCAST_LATE + 1);
+    view_wait(&v, BROADCAST_LAZY_WAIT_MAX - BROADCAST_LAZY_WAIT + 1);
     assert_in_range(view_sent(&v, 8, WIRE_GRAFT), 1,
                     2);      /* drawn early it was asked for once more */
     view_wait(&v, KITH_MIN); /* it never comes: left to repair */

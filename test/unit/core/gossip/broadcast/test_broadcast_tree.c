@@ -10,7 +10,7 @@ static void while_no_root_is_known_all_links_are_eager(void **unused)
     view_init(&v, FIVE);
     view_link(&v, 6, KITH_MS);
     view_link(&v, 7, KITH_MS);
-    assert_int_equal(broadcast_tree_eager(&v.tree), 3);
+    assert_int_equal(broadcast_tree_eager_mask(&v.tree), 3);
     view_deinit(&v);
 }
 
@@ -21,11 +21,11 @@ static void parent_is_on_the_shortest_path_to_the_root(void **unused)
     view_init(&v, FIVE);
     int near = view_link(&v, 6, 10 * KITH_MS), far = view_link(&v, 7, 100 * KITH_MS);
     view_beacon(&v, 7, 1, 1, 1000, 1);
-    assert_int_equal(broadcast_tree_eager(&v.tree), 1u << far);
+    assert_int_equal(broadcast_tree_eager_mask(&v.tree), 1u << far);
     assert_int_equal(view_sent(&v, 0, WIRE_BEACON), 1);
     /* A shorter path in the same round, advertised after a delay. */
     view_beacon(&v, 6, 1, 1, 2000, 1);
-    assert_int_equal(broadcast_tree_eager(&v.tree), 1u << near);
+    assert_int_equal(broadcast_tree_eager_mask(&v.tree), 1u << near);
     view_wait(&v, 60 * KITH_MS);
     assert_int_equal(view_sent(&v, 0, WIRE_BEACON), 2);
     view_deinit(&v);
@@ -38,9 +38,9 @@ static void path_cost_includes_a_penalty_per_hop(void **unused)
     view_init(&v, FIVE);
     int one = view_link(&v, 6, 12 * KITH_MS);
     view_link(&v, 7, KITH_MS);
-    view_beacon(&v, 7, 1, 1, 2 * BROADCAST_TREE_HOP, 8); /* nearer, by two hops more */
+    view_beacon(&v, 7, 1, 1, 2 * BROADCAST_TREE_HOP_COST, 8); /* nearer, by two hops more */
     view_beacon(&v, 6, 1, 1, 0, 0);
-    assert_int_equal(broadcast_tree_eager(&v.tree), 1u << one);
+    assert_int_equal(broadcast_tree_eager_mask(&v.tree), 1u << one);
     view_deinit(&v);
 }
 
@@ -54,10 +54,10 @@ static void neighbour_that_chose_this_peer_is_a_child(void **unused)
     view_beacon(&v, 6, 1, 1, 1000, 1);
     view_beacon(&v, 7, 1, 1, 3000, FIVE);
     view_beacon(&v, 8, 1, 1, 3000, 9);
-    assert_int_equal(broadcast_tree_eager(&v.tree), 1u << up | 1u << down);
+    assert_int_equal(broadcast_tree_eager_mask(&v.tree), 1u << up | 1u << down);
     view_beacon(&v, 8, 1, 1, 3000, FIVE);
     view_beacon(&v, 7, 1, 1, 3000, 8);
-    assert_int_equal(broadcast_tree_eager(&v.tree), 1u << up | 1u << beside);
+    assert_int_equal(broadcast_tree_eager_mask(&v.tree), 1u << up | 1u << beside);
     view_deinit(&v);
 }
 
@@ -73,7 +73,7 @@ static void parents_form_no_cycle(void **unused)
     view_beacon(&v, 6, 1, 1, 1000, 1);
     view_beacon(&v, 7, 1, 1, 30000, 8);
     view_unlink(&v, up);
-    assert_int_equal(v.tree.distance_us, BROADCAST_TREE_FAR);
+    assert_int_equal(v.tree.distance_us, BROADCAST_TREE_NO_PATH);
     view_beacon(&v, 7, 1, 2, 30000, 8); /* a new round came another way than through this peer */
     assert_int_equal(v.tree.parent, 1);
     assert_in_range(v.tree.distance_us, 30000, 50000);
@@ -95,7 +95,7 @@ static void shortest_distance_is_remembered_within_a_round(void **unused)
     assert_int_equal(v.tree.parent, second);
     assert_in_range(v.tree.distance_us, 60000, 80000);
     view_unlink(&v, second); /* member 8 may be below this peer */
-    assert_int_equal(v.tree.distance_us, BROADCAST_TREE_FAR);
+    assert_int_equal(v.tree.distance_us, BROADCAST_TREE_NO_PATH);
     view_deinit(&v);
 }
 
@@ -112,12 +112,12 @@ static void peer_without_a_path_advertises_that_and_reattaches(void **unused)
     view_forget(&v);
     view_unlink(&v, up);
     assert_int_equal(view_sent(&v, 0, WIRE_BEACON), 1);
-    assert_int_equal(broadcast_tree_eager(&v.tree), 1u << below | 1u << beside);
+    assert_int_equal(broadcast_tree_eager_mask(&v.tree), 1u << below | 1u << beside);
     assert_int_equal(v.core.counts.tree_cuts, 1);
-    view_beacon(&v, 8, 1, 1, BROADCAST_TREE_FAR, 0); /* it was below, and has none either */
-    assert_int_equal(broadcast_tree_eager(&v.tree), 1u << below);
+    view_beacon(&v, 8, 1, 1, BROADCAST_TREE_NO_PATH, 0); /* it was below, and has none either */
+    assert_int_equal(broadcast_tree_eager_mask(&v.tree), 1u << below);
     view_beacon(&v, 7, 1, 1, 20000, 9); /* which found another way, but is none in this round */
-    assert_int_equal(v.tree.distance_us, BROADCAST_TREE_FAR);
+    assert_int_equal(v.tree.distance_us, BROADCAST_TREE_NO_PATH);
     view_beacon(&v, 7, 1, 2, 20000, 9);
     assert_int_equal(v.tree.parent, below);
     view_deinit(&v);
@@ -133,7 +133,7 @@ static void parent_without_a_path_is_dropped(void **unused)
     view_beacon(&v, 6, 1, 1, 9000, 1);
     view_beacon(&v, 7, 1, 1, 1000, 1);
     view_forget(&v);
-    view_beacon(&v, 6, 1, 1, BROADCAST_TREE_FAR, 0);
+    view_beacon(&v, 6, 1, 1, BROADCAST_TREE_NO_PATH, 0);
     assert_int_equal(v.tree.parent, other);
     assert_int_equal(view_sent(&v, 0, WIRE_BEACON), 1);
     assert_int_equal(v.core.counts.tree_cuts, 0);

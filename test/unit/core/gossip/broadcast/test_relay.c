@@ -43,7 +43,7 @@ static void changed(struct bench *b, enum table_id table, unsigned about)
     struct buf record = {0};
     record_encode(&record, &r);
     struct row row = {.table = table, .origin = r.origin, .record = buf_bytes(&record)};
-    relay_changed(b->relay, &v->turn, &row, /* member_changed= */ true, /* partial= */ true);
+    relay_on_row(b->relay, &v->turn, &row, /* member_changed= */ true, /* partial= */ true);
     buf_deinit(&record);
 }
 
@@ -53,7 +53,7 @@ static void pass_on(struct bench *b)
     struct view *v = &b->view;
     view_forget(v);
     v->turn.now_us += KITH_SEC;
-    relay_time(b->relay, &v->turn, /* partial= */ true);
+    relay_on_time(b->relay, &v->turn, /* partial= */ true);
 }
 
 static void loses(struct bench *b)

@@ -9,13 +9,13 @@ static void a_restart_is_no_clone(void **unused)
 {
     (void)unused;
     struct clone_check *b = clone_check_new();
-    assert_false(clone_check_row(b, &node, 1, &first));
-    assert_false(clone_check_row(b, &node, 2, &first));
-    assert_false(clone_check_row(b, &node, 3, &second));
-    assert_false(clone_check_row(b, &node, 2, &first)); /* a stale row */
-    assert_false(clone_check_row(b, &node, 4, &third));
-    assert_false(clone_check_banned(b, &node, &first));
-    assert_false(clone_check_banned(b, &node, &third));
+    assert_false(clone_check_on_row(b, &node, 1, &first));
+    assert_false(clone_check_on_row(b, &node, 2, &first));
+    assert_false(clone_check_on_row(b, &node, 3, &second));
+    assert_false(clone_check_on_row(b, &node, 2, &first)); /* a stale row */
+    assert_false(clone_check_on_row(b, &node, 4, &third));
+    assert_false(clone_check_is_banned(b, &node, &first));
+    assert_false(clone_check_is_banned(b, &node, &third));
     clone_check_free(b);
 }
 
@@ -23,13 +23,13 @@ static void recurring_boot_id_reveals_a_clone_and_the_later_is_refused(void **un
 {
     (void)unused;
     struct clone_check *b = clone_check_new();
-    clone_check_row(b, &node, 1, &first);
-    clone_check_row(b, &node, 2, &second);
-    assert_true(clone_check_row(b, &node, 3, &first));
-    assert_true(clone_check_banned(b, &node, &second));
-    assert_false(clone_check_banned(b, &node, &first));
-    assert_false(clone_check_row(b, &node, 4, &second)); /* known by now */
-    assert_true(clone_check_banned(b, &node, &second));
+    clone_check_on_row(b, &node, 1, &first);
+    clone_check_on_row(b, &node, 2, &second);
+    assert_true(clone_check_on_row(b, &node, 3, &first));
+    assert_true(clone_check_is_banned(b, &node, &second));
+    assert_false(clone_check_is_banned(b, &node, &first));
+    assert_false(clone_check_on_row(b, &node, 4, &second)); /* known by now */
+    assert_true(clone_check_is_banned(b, &node, &second));
     clone_check_free(b);
 }
 
@@ -37,11 +37,11 @@ static void decision_is_independent_of_arrival_order(void **unused)
 {
     (void)unused;
     struct clone_check *b = clone_check_new();
-    clone_check_row(b, &node, 2, &second);
-    clone_check_row(b, &node, 3, &first);
-    assert_true(clone_check_row(b, &node, 4, &second));
-    assert_true(clone_check_banned(b, &node, &second));
-    assert_false(clone_check_banned(b, &node, &first));
+    clone_check_on_row(b, &node, 2, &second);
+    clone_check_on_row(b, &node, 3, &first);
+    assert_true(clone_check_on_row(b, &node, 4, &second));
+    assert_true(clone_check_is_banned(b, &node, &second));
+    assert_false(clone_check_is_banned(b, &node, &first));
     clone_check_free(b);
 }
 
@@ -50,12 +50,12 @@ static void clones_are_tracked_per_node(void **unused)
     (void)unused;
     struct clone_check *b = clone_check_new();
     struct ulid other = {"another id"}, zero = {{0}};
-    clone_check_row(b, &other, 1, &first);
-    clone_check_row(b, &node, 1, &first);
-    clone_check_row(b, &node, 2, &second);
-    clone_check_row(b, &node, 3, &first);
-    assert_false(clone_check_banned(b, &other, &second));
-    assert_false(clone_check_banned(b, &other, &zero));
+    clone_check_on_row(b, &other, 1, &first);
+    clone_check_on_row(b, &node, 1, &first);
+    clone_check_on_row(b, &node, 2, &second);
+    clone_check_on_row(b, &node, 3, &first);
+    assert_false(clone_check_is_banned(b, &other, &second));
+    assert_false(clone_check_is_banned(b, &other, &zero));
     clone_check_free(b);
 }
 

@@ -147,13 +147,13 @@ static int writers(size_t alive, bool loss)
         bench_open(&b);
         rng_seed(&b.rng, seed);
         b.turn.state = state_new(&(struct state_config){.self = b.self, .incarnation = 1});
-        state_clock(b.turn.state, KITH_SEC, 0);
+        state_begin_step(b.turn.state, KITH_SEC, 0);
         struct probe_ack ack = {.coord = {.height = 500, .error = 100}};
         for (int i = 0; i < COORDINATES_SETTLED; i++)
             coordinates_on_ack(b.atlas, &b.turn, &b.other, &ack, 20 * KITH_MS);
-        coordinates_time(b.atlas, &b.turn, alive, loss); /* draws when */
+        coordinates_on_time(b.atlas, &b.turn, alive, loss); /* draws when */
         b.turn.now_us = coordinates_deadline(b.atlas);
-        coordinates_time(b.atlas, &b.turn, alive, loss);
+        coordinates_on_time(b.atlas, &b.turn, alive, loss);
         written += state_get(b.turn.state, TABLE_ID_COORD, ulid_bytes(&b.self)) != NULL;
         state_free(b.turn.state);
         coordinates_free(b.atlas);

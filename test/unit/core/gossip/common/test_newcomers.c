@@ -21,7 +21,7 @@ static void house_init(struct house *h)
                             .out = &h->out,
                             .post = &h->post,
                             .state = state_new(&config)};
-    state_clock(h->turn.state, h->turn.wall_us, 0);
+    state_begin_step(h->turn.state, h->turn.wall_us, 0);
 }
 
 static void house_deinit(struct house *h)
@@ -35,10 +35,10 @@ static void newcomer_receives_updates_until_it_expires(void **unused)
     (void)unused;
     struct house h;
     house_init(&h);
-    assert_false(newcomers_any(&h.guests, KITH_HOUR));
+    assert_false(newcomers_has_any(&h.guests, KITH_HOUR));
     newcomers_add(&h.guests, KITH_HOUR, /* route= */ 5, /* token= */ 0);
     newcomers_add(&h.guests, KITH_HOUR + KITH_SEC, /* route= */ 6, /* token= */ 3);
-    assert_true(newcomers_any(&h.guests, KITH_HOUR + KITH_SEC));
+    assert_true(newcomers_has_any(&h.guests, KITH_HOUR + KITH_SEC));
     newcomers_send(&h.guests, &h.turn, bytes_str("news"), (struct bytes){0});
 
     assert_int_equal(h.out.count, 2);
@@ -49,9 +49,9 @@ static void newcomer_receives_updates_until_it_expires(void **unused)
     assert_int_equal(h.out.items[1].wait, 3); /* not before its welcome */
     assert_int_equal(h.out.wait, 0);
 
-    assert_true(newcomers_any(&h.guests, KITH_HOUR + NEWCOMERS_TTL));
+    assert_true(newcomers_has_any(&h.guests, KITH_HOUR + NEWCOMERS_TTL));
     assert_int_equal(h.guests.n, 1);
-    assert_false(newcomers_any(&h.guests, KITH_HOUR + KITH_SEC + NEWCOMERS_TTL));
+    assert_false(newcomers_has_any(&h.guests, KITH_HOUR + KITH_SEC + NEWCOMERS_TTL));
     house_deinit(&h);
 }
 
@@ -61,7 +61,7 @@ static void rows_reach_newcomers_and_the_seed_only_when_durable(void **unused)
     struct house h;
     house_init(&h);
     state_put_local(h.turn.state, bytes_str("name"), bytes_str("value"));
-    uint64_t token = state_unstored(h.turn.state);
+    uint64_t token = state_unstored_token(h.turn.state);
     assert_true(token > 0);
     newcomers_add(&h.guests, KITH_HOUR, /* route= */ 5, /* token= */ 0);
     newcomers_send(&h.guests, &h.turn, bytes_str("news"), bytes_str("tcp://10.0.0.1:5484"));

@@ -626,10 +626,10 @@ static void restored_local_health_shortens_pending_timeouts(void **unused)
     struct turn t = {.now_us = 100 * KITH_SEC};
     struct detect *d = detect_new(&core);
     const struct ulid id = {"suspect"};
-    struct probe_state *w = probe_state_get(&d->watches, &id);
-    w->base_us = 100 * KITH_MS;
+    struct probe_state *w = probe_state_get_or_add(&d->watches, &id);
+    w->base_rtt_us = 100 * KITH_MS;
     w->unanswered_since_us = t.now_us - 2 * KITH_SEC;
-    detect_arm(d, w, w->unanswered_since_us + 4 * KITH_SEC);
+    detect_arm_timer(d, w, w->unanswered_since_us + 4 * KITH_SEC);
     assert_int_equal(timers_next(&d->timers), t.now_us + 2 * KITH_SEC);
     detect_shorten_timeout(d, &t, w);
     assert_int_equal(timers_next(&d->timers), t.now_us);

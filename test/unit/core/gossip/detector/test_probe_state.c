@@ -9,9 +9,9 @@ static void probe_states_are_created_ordered_and_dropped(void **unused)
     (void)unused;
     struct probe_state_tree tree = {0};
     assert_null(probe_state_find(&tree, &bob));
-    struct probe_state *b = probe_state_get(&tree, &bob);
-    struct probe_state *a = probe_state_get(&tree, &ann);
-    assert_ptr_equal(probe_state_get(&tree, &bob), b);
+    struct probe_state *b = probe_state_get_or_add(&tree, &bob);
+    struct probe_state *a = probe_state_get_or_add(&tree, &ann);
+    assert_ptr_equal(probe_state_get_or_add(&tree, &bob), b);
     assert_ptr_equal(probe_state_first(&tree), a);
     assert_ptr_equal(probe_state_next(a), b);
     probe_state_drop(&tree, a);
@@ -67,10 +67,10 @@ static void reported_rtt_excludes_connection_setup(void **unused)
     struct probe_state w = {0};
     probe_state_record_rtt(&w, 740 * KITH_MS, false);
     assert_int_equal(w.srtt_us, 0);
-    assert_true(w.base_us > 0); /* the response still counts for the timeout */
+    assert_true(w.base_rtt_us > 0); /* the response still counts for the timeout */
     probe_state_record_rtt(&w, KITH_MS, true);
     assert_int_equal(w.srtt_us, KITH_MS);
-    assert_int_equal(w.base_us, KITH_MS);
+    assert_int_equal(w.base_rtt_us, KITH_MS);
 }
 
 static void late_answers_count_for_a_while(void **unused)

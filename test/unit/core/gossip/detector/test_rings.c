@@ -19,7 +19,7 @@ static bool put_in(struct rings *r, unsigned n)
     static struct ulid ids[1000];
     assert_in_range(n, 0, sizeof(ids) / sizeof(ids[0]) - 1);
     ids[n] = id_of(n);
-    return rings_set(r, &ids[n], true);
+    return rings_set_member(r, &ids[n], true);
 }
 
 static struct rings *rings_of(unsigned n)
@@ -48,8 +48,9 @@ static void every_member_has_the_maximum_of_distinct_observers(void **unused)
         struct rings *r = rings_of(n);
         for (unsigned i = 0; i < n; i++) {
             struct ulid id = id_of(i), observers[RINGS_OBSERVERS];
-            size_t found = rings_observers(r, &id, observers);
-            assert_int_equal(found, n - 1 < rings_wanted(n) ? n - 1 : rings_wanted(n));
+            size_t found = rings_list_observers(r, &id, observers);
+            assert_int_equal(found,
+                             n - 1 < rings_observer_count(n) ? n - 1 : rings_observer_count(n));
             for (size_t k = 0; k < found; k++) {
                 assert_false(ulid_equal(&observers[k], &id));
                 assert_false(among(observers, k, &observers[k]));
@@ -62,13 +63,13 @@ static void every_member_has_the_maximum_of_distinct_observers(void **unused)
 static void observer_count_is_small_and_grows_by_at_most_one_per_member(void **unused)
 {
     (void)unused;
-    assert_int_equal(rings_wanted(1), RINGS_OBSERVERS_MIN);
-    assert_int_equal(rings_wanted(30), RINGS_OBSERVERS_MIN);
-    assert_int_equal(rings_wanted(60), 7);
-    assert_int_equal(rings_wanted(5000), RINGS_OBSERVERS);
+    assert_int_equal(rings_observer_count(1), RINGS_OBSERVERS_MIN);
+    assert_int_equal(rings_observer_count(30), RINGS_OBSERVERS_MIN);
+    assert_int_equal(rings_observer_count(60), 7);
+    assert_int_equal(rings_observer_count(5000), RINGS_OBSERVERS);
     for (size_t n = 1; n < 200; n++) {
-        assert_true(rings_wanted(n + 1) >= rings_wanted(n));
-        assert_true(rings_wanted(n + 1) <= rings_wanted(n) + 1);
+        assert_true(rings_observer_count(n + 1) >= rings_observer_count(n));
+        assert_true(rings_observer_count(n + 1) <= rings_observer_count(n) + 1);
     }
 }
 
@@ -78,15 +79,15 @@ static void subjects_of(unsigned n)
     size_t total = 0;
     for (unsigned i = 0; i < n; i++) {
         struct ulid id = id_of(i), subjects[RINGS_SUBJECTS];
-        size_t found = rings_subjects(r, &id, subjects);
+        size_t found = rings_list_subjects(r, &id, subjects);
         total += found;
         for (unsigned k = 0; k < n; k++) {
             struct ulid other = id_of(k), observers[RINGS_OBSERVERS];
-            size_t m = rings_observers(r, &other, observers);
+            size_t m = rings_list_observers(r, &other, observers);
             assert_int_equal(among(observers, m, &id), among(subjects, found, &other));
         }
     }
-    assert_int_equal(total, n * rings_wanted(n));
+    assert_int_equal(total, n * rings_observer_count(n));
     rings_free(r);
 }
 
@@ -106,14 +107,14 @@ static void the_order_of_arrival_does_not_matter(void **unused)
         put_in(b, i);
     for (unsigned i = 40; i < 60; i++) {
         struct ulid id = id_of(i);
-        assert_true(rings_set(b, &id, false));
-        assert_false(rings_set(b, &id, false));
+        assert_true(rings_set_member(b, &id, false));
+        assert_false(rings_set_member(b, &id, false));
     }
     for (unsigned i = 0; i < 60; i++) {
         struct ulid id = id_of(i), in_a[RINGS_OBSERVERS], in_b[RINGS_OBSERVERS];
-        size_t n = rings_observers(a, &id, in_a);
-        assert_int_equal(n, rings_wanted(40));
-        assert_int_equal(rings_observers(b, &id, in_b), n);
+        size_t n = rings_list_observers(a, &id, in_a);
+        assert_int_equal(n, rings_observer_count(40));
+        assert_int_equal(rings_list_observers(b, &id, in_b), n);
         assert_memory_equal(in_a, in_b, n * sizeof(*in_a));
     }
     rings_free(a);
@@ -125,9 +126,9 @@ static void a_member_that_goes_is_replaced_and_the_other_observers_stay(void **u
     (void)unused;
     struct rings *r = rings_of(100);
     struct ulid id = id_of(7), before[RINGS_OBSERVERS], after[RINGS_OBSERVERS];
-    rings_observers(r, &id, before);
-    assert_true(rings_set(r, &before[3], false));
-    assert_int_equal(rings_observers(r, &id, after), RINGS_OBSERVERS);
+    rings_list_observers(r, &id, before);
+    assert_true(rings_set_member(r, &before[3], false));
+    assert_int_equal(rings_list_observers(r, &id, after), RINGS_OBSERVERS);
     size_t stayed = 0;
     for (size_t i = 0; i < RINGS_OBSERVERS; i++)
         stayed += among(after, RINGS_OBSERVERS, &before[i]);
@@ -145,11 +146,11 @@ static void most_observers_share_the_arc_of_their_subject(void **unused)
         size_t pairs = 0, shared = 0, with_first = 0;
         for (unsigned i = 0; i < sizes[s]; i++) {
             struct ulid id = id_of(i);
-            size_t n = rings_observers(r, &id, observers);
+            size_t n = rings_list_observers(r, &id, observers);
             pairs += n;
             while (n > 0)
-                shared += rings_arc(r, &observers[--n]) == rings_arc(r, &id);
-            with_first += rings_arc(r, &id) == rings_arc(r, &first);
+                shared += rings_arc_start(r, &observers[--n]) == rings_arc_start(r, &id);
+            with_first += rings_arc_start(r, &id) == rings_arc_start(r, &first);
         }
         assert_in_range(shared, sizes[s] < 2 * RINGS_ARC ? pairs : pairs * 3 / 4, pairs);
         assert_in_range(with_first, 1, 3 * RINGS_ARC);

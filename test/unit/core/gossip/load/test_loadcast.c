@@ -27,7 +27,7 @@ static kith_time age_of(struct cluster *c, size_t by, size_t host)
 {
     struct ulid id = node_id(c, host);
     struct load_value v;
-    if (!loads_host(node_loads(c, by), &id, c->now_us, &v))
+    if (!loads_get_host(node_loads(c, by), &id, c->now_us, &v))
         return KITH_NEVER;
     assert_int_equal(v.value, loads_host_value((uint32_t)(100 + 4 * host), 500));
     return c->now_us - v.measured_us;
@@ -132,7 +132,7 @@ static kith_time endpoint_age(struct cluster *c, size_t by, size_t node, uint8_t
 {
     struct ulid host = node_id(c, node), instance = small_id((uint8_t)(n + 200));
     struct load_value v;
-    if (!loads_endpoint(node_loads(c, by), &host, &instance, c->now_us, &v))
+    if (!loads_get_endpoint(node_loads(c, by), &host, &instance, c->now_us, &v))
         return KITH_NEVER;
     *ret_value = v.value;
     return c->now_us - v.measured_us;
@@ -198,11 +198,11 @@ static void peer_cannot_report_for_another(void **unused)
     cluster_start_all(c);
     assert_true(cluster_agrees(c, 20 * KITH_SEC));
     report_from(c, 0, 2, 1, 1);
-    assert_false(loads_host(node_loads(c, 0), &one, c->now_us, &v));
+    assert_false(loads_get_host(node_loads(c, 0), &one, c->now_us, &v));
     assert_int_equal(node_count(c, 0, "refused_owner"), 1);
     assert_int_equal(node_logged(c, 0, "reports another host's load"), 1);
     report_from(c, 0, 2, 2, 2);
-    assert_true(loads_host(node_loads(c, 0), &two, c->now_us, &v));
+    assert_true(loads_get_host(node_loads(c, 0), &two, c->now_us, &v));
     assert_int_equal(node_count(c, 0, "refused_owner"), 1);
     cluster_free(c);
 }
@@ -218,7 +218,7 @@ static void batch_has_only_new_reports_and_skips_their_source(void **unused)
     struct load_value v = {.value = 7, .measured_us = 9 * KITH_SEC}, got;
     struct ulid host = small_id(1), instance = small_id(2), other = small_id(3);
     struct buf batch = {0};
-    struct load_read read;
+    struct load_read_result read;
     struct wire_error err;
     assert_false(load_batch_write(
         &batch, from, &(struct load_target){.not_from = 15, .roster = &nobody}, 10 * KITH_SEC));
@@ -230,10 +230,10 @@ static void batch_has_only_new_reports_and_skips_their_source(void **unused)
     assert_int_equal(load_batch_read(&read, to, &nobody, buf_bytes(&batch), 5, 50 * KITH_SEC, &err),
                      0);
     assert_int_equal(read.updated, 2);
-    assert_true(loads_host(to, &host, 50 * KITH_SEC, &got));
+    assert_true(loads_get_host(to, &host, 50 * KITH_SEC, &got));
     assert_int_equal(got.measured_us, 48 * KITH_SEC);
-    assert_true(loads_endpoint(to, &host, &instance, 50 * KITH_SEC, &got));
-    assert_false(loads_host(to, &other, 50 * KITH_SEC, &got));
+    assert_true(loads_get_endpoint(to, &host, &instance, 50 * KITH_SEC, &got));
+    assert_false(loads_get_host(to, &other, 50 * KITH_SEC, &got));
     assert_int_equal(load_batch_read(&read, to, &nobody, buf_bytes(&batch), 6, 50 * KITH_SEC, &err),
                      0);
     assert_int_equal(read.updated, 0);
@@ -264,10 +264,10 @@ static void hosts_are_encoded_by_roster_index(void **unused)
     (void)unused;
     struct loads *from = loads_new(), *to = loads_new();
     static uint32_t keys[1000];
-    struct roster roster = {.now = {keys, 1000, 77}}, other = {.now = {keys, 1000, 78}};
+    struct roster roster = {.current = {keys, 1000, 77}}, other = {.current = {keys, 1000, 78}};
     struct load_value v = {.value = 7, .measured_us = 9 * KITH_SEC};
     struct buf batch = {0};
-    struct load_read read;
+    struct load_read_result read;
     struct wire_error err;
     static const size_t places[] = {0, 1, 255, 256, 511, 999};
     for (uint32_t i = 0; i < 1000; i++)
@@ -285,7 +285,7 @@ static void hosts_are_encoded_by_roster_index(void **unused)
     assert_int_equal(read.unknown, 6);
     assert_int_equal(read.updated, 1);
     assert_int_equal(read.roster, 77);
-    other.before = roster.now; /* it was so a moment ago */
+    other.previous = roster.current; /* it was so a moment ago */
     assert_int_equal(load_batch_read(&read, to, &other, buf_bytes(&batch), 1, 10 * KITH_SEC, &err),
                      0);
     assert_int_equal(read.unknown, 0);
@@ -313,7 +313,7 @@ static void hosts_are_encoded_by_roster_index(void **unused)
 static void batch_of_a_thousand(struct buf *ret, struct loads *from, uint32_t every)
 {
     static uint32_t keys[1000];
-    struct roster roster = {.now = {keys, 1000, 77}};
+    struct roster roster = {.current = {keys, 1000, 77}};
     struct load_value v = {.value = 7, .measured_us = 9 * KITH_SEC};
     for (uint32_t i = 0; i < 1000; i++) {
         keys[i] = 1 + i;
@@ -331,7 +331,7 @@ static void endpoints_cost_nothing_for_hosts_that_have_none(void **unused)
     (void)unused;
     struct loads *bare = loads_new(), *from = loads_new(), *to = loads_new();
     struct buf hosts = {0}, all = {0};
-    struct load_read read;
+    struct load_read_result read;
     struct wire_error err;
     batch_of_a_thousand(&hosts, bare, 0);
     batch_of_a_thousand(&all, from, 300); /* on the hosts 299, 599, 899: more than a byte apart */
@@ -365,7 +365,7 @@ static void inconsistent_lists_reject_the_whole_batch(void **unused)
 {
     (void)unused;
     struct loads *l = loads_new();
-    struct load_read read;
+    struct load_read_result read;
     struct wire_error err;
     struct buf out = {0};
     /* One endpoint on the first host, two on the second. */

@@ -27,8 +27,8 @@ static struct person person(struct cluster *c, const char *from)
     struct person p = {.frame = {.socket = SOCKET_PROBE, .route = 1, .from = from}};
     struct key32 seed;
     rng_bytes(&c->rng, seed.b, sizeof(seed.b));
-    keys_sign_pair(&p.pair, &seed);
-    keys_curve_pair(&p.curve, &p.pair);
+    keys_make_sign_pair(&p.pair, &seed);
+    keys_make_curve_pair(&p.curve, &p.pair);
     rng_bytes(&c->rng, p.frame.id.b, sizeof(p.frame.id.b));
     p.frame.boot = p.frame.id;
     return p;

@@ -80,7 +80,7 @@ static const struct row *held(const struct cluster *c, size_t by, size_t owner, 
 {
     struct key key = key_of(c, owner, slot);
 
-    return state_held(node_state(c, by), TABLE_ID_REGISTRATION, bytes_of(&key, sizeof(key)));
+    return state_get_any(node_state(c, by), TABLE_ID_REGISTRATION, bytes_of(&key, sizeof(key)));
 }
 
 static bool holds(const struct cluster *c, size_t by, size_t owner, unsigned slot,
@@ -357,7 +357,7 @@ static void missed_row_arrives_whether_or_not_its_owner_is_alive(void **unused)
     cluster_run(c, 3 * PERIOD);
     lose_row(c, 3, VICTIM, 0);
     assert_true(cluster_same_tables(c, 20 * KITH_SEC));
-    assert_true(state_merged(node_state(c, 3), STATE_UNPROVEN) > 0);
+    assert_true(state_merge_count(node_state(c, 3), STATE_UNPROVEN) > 0);
     node_start(c, 4);
     assert_true(cluster_agrees(c, 10 * KITH_SEC));
     node_kill(c, VICTIM);
@@ -525,7 +525,7 @@ static void owner_is_identified_only_by_its_key_and_address(void **unused)
     as_victim.key = NULL;
     as_victim.route = 0;
     (void)node_frame(c, 0, &as_victim, WIRE_ROWS, buf_bytes(&payload));
-    assert_int_equal(state_merged(node_state(c, 0), STATE_UNPROVEN), 2);
+    assert_int_equal(state_merge_count(node_state(c, 0), STATE_UNPROVEN), 2);
     cluster_run(c, 2 * FORGERY_SYNC_TIMEOUT);
     assert_int_equal(node_sees(c, 0, VICTIM), MEMBER_STATE_ALIVE);
     assert_int_equal(node_logged(c, 0, "127.0.0.3: " NAMED), 1);
@@ -663,7 +663,7 @@ static const char *wrong_now(const struct story *s)
             continue;
         if (!node_runs(c, i))
             return "a host has ended";
-        if (!s->has_liar && !s->went_back && state_merged(node_state(c, i), STATE_FORGED) > 0)
+        if (!s->has_liar && !s->went_back && state_merge_count(node_state(c, i), STATE_FORGED) > 0)
             return "an honest row was taken for a forgery";
         for (size_t k = 0; k < c->n * SLOTS; k++) {
             const struct row *row = held(c, i, k / SLOTS, k % SLOTS);

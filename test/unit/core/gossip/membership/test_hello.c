@@ -48,7 +48,7 @@ static void knock_as(struct porch *p, enum principal_kind kind)
     certificate_make(&certificate, &token, &grant,
                      &(struct certificate_subject){.id = p->envelope.sender, .pair = &p->visitor});
     hello_encode(&p->hello, &(struct hello){.certificate = buf_bytes(&certificate)});
-    keys_curve_pair(&curve, &p->visitor);
+    keys_make_curve_pair(&curve, &p->visitor);
     p->sender.key = curve.public_key;
     buf_deinit(&encoded);
     buf_deinit(&certificate);
@@ -60,7 +60,7 @@ static void porch_init(struct porch *p, enum principal_kind kind)
     static struct ulid_source ulids;
     struct key32 issuer = seed_of(1), visitor = seed_of(2);
 
-    *p = (struct porch){.core = {.member = true, .self = {{1}}, .members = members_new()}};
+    *p = (struct porch){.core = {.is_member = true, .self = {{1}}, .members = members_new()}};
     p->post = (struct post){.cluster = {{7}}, .self = {{1}}, .boot = {{1}}};
     p->context.core = &p->core;
     p->context.rotated = &never;
@@ -72,9 +72,9 @@ static void porch_init(struct porch *p, enum principal_kind kind)
                             .journal = journal_new()};
     p->turn.state = state_new(
         &(struct state_config){.cluster = p->post.cluster, .self = p->core.self, .incarnation = 1});
-    state_clock(p->turn.state, p->turn.wall_us, 0);
-    keys_sign_pair(&p->issuer, &issuer);
-    keys_sign_pair(&p->visitor, &visitor);
+    state_begin_step(p->turn.state, p->turn.wall_us, 0);
+    keys_make_sign_pair(&p->issuer, &issuer);
+    keys_make_sign_pair(&p->visitor, &visitor);
     p->context.trust = (struct certificate_trust){
         .cluster = p->post.cluster, .issuers = {p->issuer.public_key}, .issuers_n = 1};
     p->context.ring_secret = seed_of(9);
@@ -175,7 +175,7 @@ static void a_large_response_is_not_repeated_at_once(void **state)
         struct row row = {
             .table = TABLE_ID_VERDICT, .key = ulid_bytes(&id), .flags = ROW_TOMBSTONE};
 
-        (void)members_changed(p.core.members, &row, p.turn.wall_us, &before);
+        (void)members_apply_row(p.core.members, &row, p.turn.wall_us, &before);
     }
     assert_int_equal(knock(&p, &ok, &mem), WIRE_HELLO_OK);
     p.turn.now_us += HELLO_LARGE_INTERVAL - 1;

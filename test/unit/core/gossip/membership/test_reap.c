@@ -23,7 +23,7 @@ static void hear(struct bench *b)
     struct member before;
     size_t n = state_take_changes(b->state, &rows);
     for (size_t i = 0; i < n; i++)
-        members_changed(b->members, rows[i], b->turn.wall_us, &before);
+        members_apply_row(b->members, rows[i], b->turn.wall_us, &before);
     (void)state_take_batch(b->state, &b->out);
     effects_reset(&b->out);
 }
@@ -42,7 +42,7 @@ static void tell(struct bench *b, const struct ulid *id, bool left)
 {
     struct state_config config = {.self = *id, .incarnation = 1};
     struct state *other = state_new(&config);
-    state_clock(other, b->turn.wall_us / KITH_MS, 0);
+    state_begin_step(other, b->turn.wall_us / KITH_MS, 0);
     put_member(other, id, left);
     assert_int_equal(
         state_merge(b->state, state_get(other, TABLE_ID_MEMBER, ulid_bytes(id))->record), 0);
@@ -54,9 +54,9 @@ static void set_up(struct bench *b, const struct ulid *id)
 {
     struct state_config config = {.self = *id, .incarnation = 1};
     *b = (struct bench){.state = state_new(&config), .members = members_new()};
-    b->core = (struct core){.members = b->members, .self = *id, .member = true};
+    b->core = (struct core){.members = b->members, .self = *id, .is_member = true};
     b->turn = (struct turn){.state = b->state, .out = &b->out, .wall_us = 1000 * KITH_HOUR};
-    state_clock(b->state, b->turn.wall_us / KITH_MS, 0);
+    state_begin_step(b->state, b->turn.wall_us / KITH_MS, 0);
     put_member(b->state, id, false);
     hear(b);
 }
@@ -72,8 +72,8 @@ static void pass(struct bench *b, kith_time time_us)
 {
     b->turn.now_us += time_us;
     b->turn.wall_us += time_us;
-    state_clock(b->state, b->turn.wall_us / KITH_MS, 0);
-    reap_time(&b->reaper, &b->core, &b->turn);
+    state_begin_step(b->state, b->turn.wall_us / KITH_MS, 0);
+    reap_on_time(&b->reaper, &b->core, &b->turn);
     hear(b);
 }
 
@@ -127,11 +127,11 @@ static void horizon_is_configurable(void **unused)
     (void)unused;
     struct bench b;
     set_up(&b, &self);
-    b.reaper.dead_us = 2 * KITH_MIN;
+    b.reaper.horizon_us = 2 * KITH_MIN;
     tell(&b, &gone, false);
     tell(&b, &well, false);
     call_dead(&b, &gone);
-    reap_time(&b.reaper, &b.core, &b.turn);
+    reap_on_time(&b.reaper, &b.core, &b.turn);
     assert_int_equal(reap_deadline(&b.reaper), b.turn.now_us + 2 * KITH_MIN);
     pass(&b, KITH_MIN);
     assert_false(is_forgotten(&b, &gone));

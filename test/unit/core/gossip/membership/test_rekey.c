@@ -39,7 +39,7 @@ static void make_next(struct cluster *c, struct operator_dir *f)
     struct key32 seed = draw(c), secret = draw(c);
     struct sign_pair former = f->issuer;
 
-    keys_sign_pair(&f->issuer, &seed);
+    keys_make_sign_pair(&f->issuer, &seed);
     keys_curve_pair_from_secret(&f->ring, &secret);
     f->all[f->n] = rotation_sign(&(struct rotation){.cluster = c->cluster,
                                                     .number = f->n + 1,
@@ -112,8 +112,8 @@ static size_t let_in(struct cluster *c, const struct operator_dir *f, size_t n)
 
     memcpy(who.id.b, seed.b, sizeof(who.id.b));
     who.boot = who.id;
-    keys_sign_pair(&pair, &seed);
-    keys_curve_pair(&curve, &pair);
+    keys_make_sign_pair(&pair, &seed);
+    keys_make_curve_pair(&curve, &pair);
     make_token(&encoded, c, f, /* founder= */ false);
     assert_int_equal(token_open(&token, &grant, buf_bytes(&encoded), 0, &mem), 0);
     certificate_make(&certificate, &token, &grant,
@@ -299,8 +299,9 @@ static void values_derived_from_the_first_keys_are_stable(void **unused)
         node_start(c, i);
     assert_true(comes_together(c, &f));
     for (size_t i = 0; i < HOSTS; i++) {
-        assert_true(keys_equal(&gossip_ring(c->nodes[i]->gossip)->secret, &c->ring.secret));
-        assert_true(keys_equal(&gossip_ring(c->nodes[i]->gossip)->issuer, &c->issuer.public_key));
+        assert_true(keys_equal(&gossip_ring_keys(c->nodes[i]->gossip)->secret, &c->ring.secret));
+        assert_true(
+            keys_equal(&gossip_ring_keys(c->nodes[i]->gossip)->issuer, &c->issuer.public_key));
     }
     end(c, &f);
 }

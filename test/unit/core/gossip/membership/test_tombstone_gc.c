@@ -57,7 +57,7 @@ static void settle(struct street *s)
         size_t n = state_take_changes(h->state, &rows);
 
         for (size_t k = 0; k < n; k++)
-            members_changed(h->members, rows[k], h->turn.wall_us, &before);
+            members_apply_row(h->members, rows[k], h->turn.wall_us, &before);
     }
 }
 
@@ -70,8 +70,8 @@ static void pass(struct street *s, kith_time time_us)
 
             h->turn.now_us = s->now_us;
             h->turn.wall_us = START + s->now_us;
-            state_clock(h->state, h->turn.wall_us, 0);
-            tombstone_gc_time(&h->confirm, &h->turn);
+            state_begin_step(h->state, h->turn.wall_us, 0);
+            tombstone_gc_on_time(&h->confirm, &h->turn);
         }
         settle(s);
     }
@@ -90,9 +90,9 @@ static void set_up(struct street *s)
         struct state_config config = {.self = h->id, .incarnation = 1};
         h->state = state_new(&config);
         h->members = members_new();
-        h->core = (struct core){.members = h->members, .self = h->id, .member = true};
+        h->core = (struct core){.members = h->members, .self = h->id, .is_member = true};
         h->turn = (struct turn){.state = h->state, .out = &h->out, .wall_us = START};
-        state_clock(h->state, START, 0);
+        state_begin_step(h->state, START, 0);
         tombstone_gc_start(&h->confirm, &h->core, &h->turn, 0);
         member_row_encode(&value, &row);
         assert_int_equal(
@@ -156,13 +156,13 @@ static void confirmed_tombstone_is_collected_and_stays_deleted(void **unused)
     buf_append(&record, stale.data, stale.len);
     delete_count(&s.houses[1]);
     settle(&s);
-    assert_int_equal(state_tombstones(s.houses[2].state), 1);
+    assert_int_equal(state_tombstone_count(s.houses[2].state), 1);
     assert_int_equal(state_merge(s.houses[2].state, buf_bytes(&record)), STATE_OLD);
     pass(&s, TOMBSTONE_GC_PERIOD / 2);
-    assert_int_equal(state_tombstones(s.houses[2].state), 1); /* not that early */
+    assert_int_equal(state_tombstone_count(s.houses[2].state), 1); /* not that early */
     pass(&s, 2 * TOMBSTONE_GC_PERIOD);
     for (int i = 0; i < PEERS; i++) {
-        assert_int_equal(state_tombstones(s.houses[i].state), 0);
+        assert_int_equal(state_tombstone_count(s.houses[i].state), 0);
         assert_int_equal(state_count(s.houses[i].state), rows - 1 + PEERS); /* confirm rows */
         assert_true(state_digest(s.houses[i].state) == state_digest(s.houses[0].state));
     }
@@ -181,7 +181,7 @@ static void absent_peer_blocks_collection_until_it_confirms(void **unused)
     s.houses[2].away = true;
     delete_count(&s.houses[1]);
     pass(&s, 30 * TOMBSTONE_GC_PERIOD);
-    assert_int_equal(state_tombstones(s.houses[0].state), 1);
+    assert_int_equal(state_tombstone_count(s.houses[0].state), 1);
     s.houses[2].away = false;
     /* it returns with its stale row, which loses to the tombstone that was kept for it */
     repair(&s, 2, 0);
@@ -194,7 +194,7 @@ static void absent_peer_blocks_collection_until_it_confirms(void **unused)
     repair(&s, 0, 2);
     pass(&s, 3 * TOMBSTONE_GC_PERIOD);
     for (int i = 0; i < PEERS; i++)
-        assert_int_equal(state_tombstones(s.houses[i].state), 0);
+        assert_int_equal(state_tombstone_count(s.houses[i].state), 0);
     tear_down(&s);
 }
 
@@ -210,14 +210,14 @@ static void forgotten_member_does_not_block_collection(void **unused)
     s.houses[2].away = true;
     delete_count(&s.houses[1]);
     pass(&s, 3 * TOMBSTONE_GC_PERIOD);
-    assert_int_equal(state_tombstones(s.houses[0].state), 1);
+    assert_int_equal(state_tombstone_count(s.houses[0].state), 1);
     verdict_row_encode(&value, &(struct verdict_row){.forgotten = true});
     assert_int_equal(state_put(s.houses[0].state, TABLE_ID_VERDICT, ulid_bytes(&s.houses[2].id),
                                buf_bytes(&value), 1, 0),
                      0);
     pass(&s, 3 * TOMBSTONE_GC_PERIOD);
-    assert_int_equal(state_tombstones(s.houses[0].state), 0);
-    assert_int_equal(state_tombstones(s.houses[1].state), 0);
+    assert_int_equal(state_tombstone_count(s.houses[0].state), 0);
+    assert_int_equal(state_tombstone_count(s.houses[1].state), 0);
     buf_deinit(&value);
     tear_down(&s);
 }
@@ -243,11 +243,11 @@ static void new_tombstones_are_later_than_the_confirmed_time(void **unused)
     assert_int_equal(confirm_row_decode(&said, row->value, NULL, &err), 0);
     assert_int_equal(said.count, 1);
     put_count(h);
-    state_clock(h->state, START, 0); /* its clock falls back to before all of it */
+    state_begin_step(h->state, START, 0); /* its clock falls back to before all of it */
     delete_count(h);
-    (void)state_tombstones_until(h->state, said.until_ms, &n);
+    (void)state_tombstone_digest(h->state, said.until_ms, &n);
     assert_int_equal(n, 0); /* the new one replaced that which was confirmed, and is later */
-    assert_int_equal(state_tombstones(h->state), 1);
+    assert_int_equal(state_tombstone_count(h->state), 1);
     tear_down(&s);
 }
 
@@ -269,8 +269,8 @@ static void a_newcomer_drops_what_the_others_have_dropped(void **unused)
     /* the tombstone itself, as one would have sent it that was slower */
     struct house *h = &s.houses[1];
     pass(&s, 3 * TOMBSTONE_GC_PERIOD);
-    assert_int_equal(state_tombstones(h->state), 0);
-    int64_t collected_ms = state_collected(h->state);
+    assert_int_equal(state_tombstone_count(h->state), 0);
+    int64_t collected_ms = state_collected_ms(h->state);
     assert_true(collected_ms > 0);
     struct record r = {.namespace = bytes_str("default"),
                        .table = TABLE_ID_COUNT,
@@ -280,7 +280,7 @@ static void a_newcomer_drops_what_the_others_have_dropped(void **unused)
                        .flags = ROW_TOMBSTONE,
                        .deleted_ms = collected_ms};
     record_encode(&tombstone, &r);
-    state_clock(late, START + s.now_us, 0);
+    state_begin_step(late, START + s.now_us, 0);
     assert_int_equal(state_merge(late, buf_bytes(&tombstone)), 0);
     assert_int_equal(state_merge(h->state, buf_bytes(&tombstone)), STATE_OLD); /* permanently */
     assert_int_equal(state_collect(late, collected_ms), 1);
@@ -304,20 +304,20 @@ static void tombstone_arriving_after_collection_blocks_nothing(void **unused)
     struct bytes r = state_get(h->state, TABLE_ID_COUNT, ulid_bytes(&service))->record;
     buf_append(&stale, r.data, r.len);
     delete_count(&s.houses[0]);
-    r = state_first_held(s.houses[0].state, TABLE_ID_COUNT, bytes_of(NULL, 0))->record;
+    r = state_first_any(s.houses[0].state, TABLE_ID_COUNT, bytes_of(NULL, 0))->record;
     buf_append(&tombstone, r.data, r.len);
     settle(&s);
     pass(&s, 3 * TOMBSTONE_GC_PERIOD);
-    assert_int_equal(state_tombstones(h->state), 0);
+    assert_int_equal(state_tombstone_count(h->state), 0);
     /* both in one frame that was under way all the while */
     assert_int_equal(state_merge(h->state, buf_bytes(&stale)), 0);
     assert_int_equal(state_merge(h->state, buf_bytes(&tombstone)), 0);
-    assert_int_equal(state_tombstones(h->state), 1);
+    assert_int_equal(state_tombstone_count(h->state), 1);
     repair(&s, 2, 0);
-    assert_int_equal(state_tombstones(s.houses[0].state), 0);
+    assert_int_equal(state_tombstone_count(s.houses[0].state), 0);
     pass(&s, 3 * TOMBSTONE_GC_PERIOD);
     for (int i = 0; i < PEERS; i++) {
-        assert_int_equal(state_tombstones(s.houses[i].state), 0);
+        assert_int_equal(state_tombstone_count(s.houses[i].state), 0);
         assert_true(state_digest(s.houses[i].state) == state_digest(s.houses[0].state));
     }
     buf_deinit(&stale);

@@ -13,20 +13,20 @@ static void nearest_measured_peer_is_best(void **unused)
     (void)unused;
     struct nearby n = {0};
     struct ulid one = id(1), two = id(2), three = id(3);
-    assert_null(nearby_best(&n, NULL, 0, 0));
+    assert_null(nearby_find_nearest(&n, NULL, 0, 0));
     nearby_update(&n, &one, 5000);
     nearby_update(&n, &two, 9000);
     nearby_update(&n, &two, 3000);
     nearby_update(&n, &two, 7000); /* one slow sample does not raise the distance */
     nearby_update(&n, &three, 0);
-    assert_true(ulid_equal(&nearby_best(&n, NULL, 0, 0)->id, &two));
-    assert_int_equal(nearby_best(&n, NULL, 0, 0)->rtt_us, 3000);
-    assert_true(ulid_equal(&nearby_best(&n, &two, 1, 0)->id, &one));
+    assert_true(ulid_equal(&nearby_find_nearest(&n, NULL, 0, 0)->id, &two));
+    assert_int_equal(nearby_find_nearest(&n, NULL, 0, 0)->rtt_us, 3000);
+    assert_true(ulid_equal(&nearby_find_nearest(&n, &two, 1, 0)->id, &one));
     nearby_defer(&n, &two, 100);
-    assert_true(ulid_equal(&nearby_best(&n, NULL, 0, 99)->id, &one));
-    assert_true(ulid_equal(&nearby_best(&n, NULL, 0, 100)->id, &two));
+    assert_true(ulid_equal(&nearby_find_nearest(&n, NULL, 0, 99)->id, &one));
+    assert_true(ulid_equal(&nearby_find_nearest(&n, NULL, 0, 100)->id, &two));
     nearby_forget(&n, &two);
-    assert_true(ulid_equal(&nearby_best(&n, NULL, 0, 100)->id, &one));
+    assert_true(ulid_equal(&nearby_find_nearest(&n, NULL, 0, 100)->id, &one));
 }
 
 static void farthest_peer_is_evicted(void **unused)
@@ -41,11 +41,11 @@ static void farthest_peer_is_evicted(void **unused)
     nearby_update(&n, &far, 1000 * (NEARBY_MAX + 1));
     for (unsigned i = 0; i < NEARBY_MAX; i++)
         all[i] = id(i + 1);
-    assert_null(nearby_best(&n, all, NEARBY_MAX, 0));
+    assert_null(nearby_find_nearest(&n, all, NEARBY_MAX, 0));
     nearby_update(&n, &near, 10);
-    assert_true(ulid_equal(&nearby_best(&n, NULL, 0, 0)->id, &near));
+    assert_true(ulid_equal(&nearby_find_nearest(&n, NULL, 0, 0)->id, &near));
     nearby_update(&n, &heard_of, 0); /* may be nearer still */
-    assert_true(ulid_equal(&nearby_to_measure(&n, NULL, 0)->id, &heard_of));
+    assert_true(ulid_equal(&nearby_pick_unmeasured(&n, NULL, 0)->id, &heard_of));
 }
 
 static void unresponsive_peer_is_forgotten(void **unused)
@@ -55,11 +55,11 @@ static void unresponsive_peer_is_forgotten(void **unused)
     struct ulid silent = id(1);
     nearby_update(&n, &silent, 0);
     for (int i = 0; i < NEARBY_PINGS_MAX; i++)
-        assert_non_null(nearby_to_measure(&n, NULL, 0));
-    assert_null(nearby_to_measure(&n, NULL, 0));
-    assert_null(nearby_to_measure(&n, NULL, 0));
+        assert_non_null(nearby_pick_unmeasured(&n, NULL, 0));
+    assert_null(nearby_pick_unmeasured(&n, NULL, 0));
+    assert_null(nearby_pick_unmeasured(&n, NULL, 0));
     nearby_update(&n, &silent, 0);
-    assert_non_null(nearby_to_measure(&n, NULL, 0));
+    assert_non_null(nearby_pick_unmeasured(&n, NULL, 0));
 }
 
 int main(void)

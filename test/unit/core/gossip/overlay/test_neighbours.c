@@ -16,11 +16,11 @@ static void surplus_links_outside_the_tree_are_closed(void **unused)
     struct view v;
     view_init(&v, 1);
     link_all(&v);
-    v.links.in_use = 0xffu & ~(1u << 2 | 1u << 5);
+    v.links.eager_mask = 0xffu & ~(1u << 2 | 1u << 5);
     neighbours_trim(&v.links, &v.turn);
     assert_int_equal(neighbours_count(&v.links), NEIGHBOURS_WANTED + 1);
-    assert_false(neighbours_has(&v.links, 2));
-    assert_false(neighbours_has(&v.links, 5));
+    assert_false(neighbours_is_used(&v.links, 2));
+    assert_false(neighbours_is_used(&v.links, 5));
     view_deinit(&v);
 }
 
@@ -30,7 +30,7 @@ static void surplus_links_are_closed_even_if_all_are_in_use(void **unused)
     struct view v;
     view_init(&v, 1);
     link_all(&v);
-    v.links.in_use = 0xff;
+    v.links.eager_mask = 0xff;
     neighbours_trim(&v.links, &v.turn);
     assert_int_equal(neighbours_count(&v.links), NEIGHBOURS_WANTED + 1);
     view_deinit(&v);
@@ -46,9 +46,9 @@ static void near_link_in_use_becomes_a_random_link(void **unused)
         v.links.slots[i].near = true;
     neighbours_add_rtt_sample(&v.links.slots[3], 90 * KITH_MS);
     v.links.slots[3].rtts_us[0] = 90 * KITH_MS; /* the farthest */
-    v.links.in_use = 1u << 3;
+    v.links.eager_mask = 1u << 3;
     neighbours_trim(&v.links, &v.turn);
-    assert_true(neighbours_has(&v.links, 3));
+    assert_true(neighbours_is_used(&v.links, 3));
     assert_false(v.links.slots[3].near);
     assert_int_equal(neighbours_count_near(&v.links), NEIGHBOURS_NEAR);
     assert_int_equal(neighbours_count(&v.links), NEIGHBOURS_WANTED + 1);
@@ -68,7 +68,7 @@ static size_t asks_of_a_candidate(kith_time rtt_us, kith_time after_us, size_t *
         view_link(&v, 2 + i, rtt_us);
     nearby_update(&v.links.nearby, &candidate, KITH_MS);
     v.turn.now_us += after_us;
-    neighbours_time(&v.links, &v.turn);
+    neighbours_on_time(&v.links, &v.turn);
     size_t asks = view_sent(&v, CANDIDATE, WIRE_LINK_ASK);
     *ret_near = neighbours_count_near(&v.links);
     view_deinit(&v);
@@ -89,7 +89,7 @@ static size_t pings_of_a_round(struct view *v)
 {
     view_forget(v);
     v->turn.now_us += NEIGHBOURS_PING;
-    neighbours_time(&v->links, &v->turn);
+    neighbours_on_time(&v->links, &v->turn);
     return view_sent(v, 2, WIRE_LINK_PING);
 }
 
@@ -99,10 +99,10 @@ static size_t unanswered_asks(kith_time allowance_us)
     struct view v;
     size_t asks = 0;
     view_init(&v, 1);
-    v.core.allowance_us = allowance_us;
+    v.core.extra_timeout_us = allowance_us;
     neighbours_start(&v.links, &v.turn);
     for (int second = 0; second < 15; second++) {
-        neighbours_time(&v.links, &v.turn);
+        neighbours_on_time(&v.links, &v.turn);
         v.turn.now_us += KITH_SEC;
     }
     for (unsigned member = 2; member <= VIEW_MEMBERS; member++)
@@ -119,12 +119,12 @@ static void an_overloaded_host_waits_for_slow_links_instead_of_opening_more(void
 
     struct view v;
     view_init(&v, 1);
-    v.core.allowance_us = 2 * NEIGHBOURS_PING;
+    v.core.extra_timeout_us = 2 * NEIGHBOURS_PING;
     int slot = view_link(&v, 2, KITH_MS);
     for (int round = 0; round < 5; round++)
         assert_int_equal(pings_of_a_round(&v), 1);
     assert_int_equal(pings_of_a_round(&v), 0);
-    assert_false(neighbours_has(&v.links, slot));
+    assert_false(neighbours_is_used(&v.links, slot));
     view_deinit(&v);
 }
 
@@ -146,9 +146,9 @@ static void an_equal_digest_saves_one_ping_but_does_not_delay_the_end_of_a_link(
     assert_int_equal(pings_of_a_round(&v), 0);
     assert_int_equal(pings_of_a_round(&v), 1);
     assert_int_equal(pings_of_a_round(&v), 1);
-    assert_true(neighbours_has(&v.links, slot));
+    assert_true(neighbours_is_used(&v.links, slot));
     assert_int_equal(pings_of_a_round(&v), 0);
-    assert_false(neighbours_has(&v.links, slot));
+    assert_false(neighbours_is_used(&v.links, slot));
     sync_free(v.core.sync);
     view_deinit(&v);
 }

@@ -39,7 +39,7 @@ static void distant_peer_by_coordinate_is_not_pinged(void **unused)
     struct ulid heard_of = view_id(5);
     nearby_update(&n, &heard_of, 0);
     assert_null(look(&v, &n, 50 * KITH_MS));
-    assert_null(nearby_to_measure(&n, NULL, 0));
+    assert_null(nearby_pick_unmeasured(&n, NULL, 0));
     view_deinit(&v);
 }
 
@@ -70,7 +70,7 @@ static void rtt_from_the_detector_saves_a_ping(void **unused)
     core_record_rtt(&v.core, &measured, 7 * KITH_MS);
     assert_null(look(&v, &n, KITH_MIN));
     assert_true(nearby_is_measured(&n, &measured));
-    assert_int_equal(nearby_best(&n, NULL, 0, 0)->rtt_us, 7 * KITH_MS);
+    assert_int_equal(nearby_find_nearest(&n, NULL, 0, 0)->rtt_us, 7 * KITH_MS);
     view_deinit(&v);
 }
 

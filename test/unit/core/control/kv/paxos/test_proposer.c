@@ -371,9 +371,9 @@ static void voters_omit_decisions_that_the_proposer_has_published(void **state)
     world_until(w, world_agree(w) && keeper_at(w, keeper)->phase == PROPOSER_IDLE, 1 * KITH_SEC);
     const struct proposer *k = keeper_at(w, keeper);
 
-    assert_int_equal(k->committed_number, k->number);
-    assert_int_equal(read_at(w, other, k->ballot, k->committed_number), 0);
-    assert_int_equal(read_at(w, other, k->ballot, k->committed_number - 1), 1);
+    assert_int_equal(k->committed_seq, k->sequence);
+    assert_int_equal(read_at(w, other, k->ballot, k->committed_seq), 0);
+    assert_int_equal(read_at(w, other, k->ballot, k->committed_seq - 1), 1);
     assert_int_equal(read_at(w, other, k->ballot, 0), 1);
     world_free(w);
 }

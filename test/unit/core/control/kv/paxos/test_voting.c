@@ -99,7 +99,7 @@ static void replaced_hosts_lose_their_votes(void **state)
         world_kill(w, old);
         world_join(w);
         world_until(w, all_have(w, 6), 1 * KITH_SEC);
-        world_until(w, all_have(w, 5), VOTING_AWAY + 1 * KITH_SEC);
+        world_until(w, all_have(w, 5), VOTING_DOWN_LIMIT + 1 * KITH_SEC);
         assert_false(has_vote(w, 4, old));
     }
     world_kill(w, 3); /* five of eight that are known are away, */
@@ -107,7 +107,7 @@ static void replaced_hosts_lose_their_votes(void **state)
     world_pass(w, 100 * KITH_MS);
     assert_true(decides(w, 7, "a")); /* and three of five votes there */
     world_restart(w, 0);             /* a host that returns becomes a voter again */
-    world_until(w, all_have(w, 5) && has_vote(w, 7, 0), VOTING_AWAY + 1 * KITH_SEC);
+    world_until(w, all_have(w, 5) && has_vote(w, 7, 0), VOTING_DOWN_LIMIT + 1 * KITH_SEC);
     world_free(w);
 }
 
@@ -125,7 +125,7 @@ static void short_lived_hosts_do_not_break_the_quorum(void **state)
         world_pass(w, 1 * KITH_SEC);
         assert_true(decides(w, 0, w->nodes[n].name));
     }
-    world_pass(w, 2 * VOTING_AWAY);
+    world_pass(w, 2 * VOTING_DOWN_LIMIT);
     assert_true(all_have(w, 3) && has_vote(w, 0, 0) && has_vote(w, 0, 1) && has_vote(w, 0, 2));
     world_free(w);
 }
@@ -137,7 +137,7 @@ static void one_of_three_keeps_its_vote(void **state)
 
     world_until(w, all_have(w, 3), 1 * KITH_SEC);
     world_kill(w, 0);
-    world_pass(w, 2 * VOTING_AWAY);
+    world_pass(w, 2 * VOTING_DOWN_LIMIT);
     assert_true(all_have(w, 3)); /* of two both would be needed, as two of three are */
     world_restart(w, 0);
     world_pass(w, 100 * KITH_MS);
@@ -154,7 +154,7 @@ static void sole_survivor_of_two_voters_decides_nothing(void **state)
 
     world_until(w, all_have(w, 2), 1 * KITH_SEC);
     world_kill(w, 0);
-    world_pass(w, 4 * VOTING_AWAY);
+    world_pass(w, 4 * VOTING_DOWN_LIMIT);
     assert_false(decides(w, 1, "a"));
     assert_true(world_refused(w, "no majority: 1 of 2 voters are alive: b; unreachable: a"));
     world_forget(w, 0, 1);
@@ -194,7 +194,7 @@ static unsigned keeper_at(struct world *w, unsigned node)
     struct ulid id;
     unsigned k = 0;
 
-    assert_true(control_keys_proposer(&w->nodes[node].control->context, &id));
+    assert_true(control_keys_find_proposer(&w->nodes[node].control->context, &id));
     while (!ulid_equal(&w->nodes[k].id, &id))
         k++;
     return k;
@@ -220,7 +220,7 @@ static void majority_of_an_outdated_voter_set_decides_nothing(void **state)
     }
     unsigned last = (first + 3) % 5;
 
-    world_until(w, set_at(w, last)->n == 3, VOTING_AWAY + 2 * KITH_SEC);
+    world_until(w, set_at(w, last)->n == 3, VOTING_DOWN_LIMIT + 2 * KITH_SEC);
     assert_int_equal(set_at(w, first)->n, 5);
     cut(w, first, between, false);
     assert_false(decides(w, first, "a"));
@@ -284,7 +284,7 @@ static void a_voter_of_an_earlier_version_is_not_asked_to_decide(void **state)
         w->nodes[old].older = FEATURE_LEVEL - FEATURE_VOTERS + 1;
         world_revive(w, old);
         world_pass(w, KITH_SEC);
-        assert_true(control_keys_proposer(&w->nodes[(old + 1) % 3].control->context, &keeper));
+        assert_true(control_keys_find_proposer(&w->nodes[(old + 1) % 3].control->context, &keeper));
         assert_false(ulid_equal(&keeper, &w->nodes[old].id));
         world_free(w);
     }
@@ -314,7 +314,7 @@ static void voter_change_waits_until_a_majority_has_all_decisions(void **state)
     world_pass(w, 1 * KITH_SEC); /* what it told is lost */
     for (unsigned k = 1; k < 4; k++)
         cut(w, 1, k, false);
-    world_pass(w, VOTING_AWAY + 10 * KITH_SEC);
+    world_pass(w, VOTING_DOWN_LIMIT + 10 * KITH_SEC);
     assert_true(all_have(w, 4));
     t = world_begin(&w->nodes[1]);
     assert_int_equal(
@@ -337,7 +337,7 @@ static void hosts_that_shut_down_keep_their_votes(void **state)
 
     world_shut_down(w, 0);
     world_shut_down(w, 1);
-    world_pass(w, 2 * VOTING_AWAY);
+    world_pass(w, 2 * VOTING_DOWN_LIMIT);
     assert_false(decides(w, 2, "a"));
     cut(w, 0, 2, true);
     cut(w, 1, 2, true);
