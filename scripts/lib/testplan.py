@@ -37,7 +37,7 @@ USE_MESH_ADDRESSES = {"cluster/network/test_mesh.py", "cluster/network/test_mesh
 
 BUILDS = {
     "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "kith-bus", "kith-earn", "replays",
-                      "test/test-control-copy_seeds", "test/test-control-volumes"],
+                      "kith-init", "kith-image", "kith-backup", "test/test-control-copy_seeds", "test/test-control-volumes"],
     "build/436b2a3": ["scripts/build", "--release", "436b2a3"],
     "build/30dba99e": ["scripts/build", "--release", "30dba99e"],
     "build/fuzz": ["scripts/fuzz", "--quick", "--build-only"],
@@ -49,12 +49,14 @@ BUILDS = {
 BUILT_AFTER = {"build/packages": "build/release", "build/hosts": "build/packages"}  # the packages reuse the release's objects
 FURTHER_BUILDS = {
     "cluster/long_installation.py": ("build/packages", "build/hosts"),
+    "cluster/long_operator.py": ("build/images",),
     "cluster/long_packages.py": ("build/packages",),
     "cluster/stacks/long_applications.py": ("build/images",),
 }
 NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_volume_seeds"}
 # The release that each test upgrades from. The test finds its programs in a variable such as $KITH_BUILD_0_2_0.
 TEST_UPGRADES = {
+    "cluster/long_operator.py": "0.3.0",
     "cluster/long_stack_upgrade.py": "0.3.0",
     "cluster/network/test_ingress.py": "0.2.0",
     "cluster/network/test_network_hosts.py": "0.2.0",

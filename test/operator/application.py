@@ -1,0 +1,150 @@
+"""The application that the operator deploys. It runs in containers, in the role that $APP_ROLE names.
+
+web      the site. POST /orders/N and POST /notes/N store a number, and respond with all numbers of that store
+worker   keeps the notes in SQLite, and follows the orders
+migrate  changes the schema of the orders, and exits
+db       a stand-in for PostgreSQL, which syncs each order to a file
+cache    a service without state
+"""
+import contextlib
+import http.client
+import http.server
+import json
+import os
+import signal
+import socket
+import socketserver
+import sqlite3
+import sys
+import threading
+import time
+from pathlib import Path
+from typing import Any
+
+PORT = 8000
+TIMEOUT_S = 3
+SHUTDOWN_S = 1.5  # a database writes a checkpoint before it exits
+MIGRATION_S = {"good": 1, "slow": 20, "failing": 4}
+ROLE = os.environ["APP_ROLE"]
+RELEASE = json.loads(Path("/app/release.json").read_text())
+
+
+def call_service(name: str, path: str, timeout_s: float = TIMEOUT_S) -> Any:
+    with contextlib.closing(http.client.HTTPConnection(name, PORT, timeout=timeout_s)) as connection:
+        connection.request("POST", path)
+        response = connection.getresponse()
+        if response.status != 200:
+            raise OSError(response.read().decode())
+        return json.load(response)
+
+
+def query_orders(statement: str = "SELECT", path: str = "/orders") -> list[int]:
+    """Runs the statement on PostgreSQL, or posts the path to its stand-in. Returns all orders."""
+    if "PGPASSWORD" not in os.environ:
+        return list(call_service(os.environ["APP_DATABASE"], path))
+    import psycopg2  # type: ignore[import]
+    connection = psycopg2.connect(host=os.environ["APP_DATABASE"], user="postgres", connect_timeout=TIMEOUT_S)
+    with contextlib.closing(connection), connection, connection.cursor() as cursor:
+        cursor.execute("SET idle_in_transaction_session_timeout = '3s'; SELECT pg_advisory_xact_lock(1);"
+                       f"CREATE TABLE IF NOT EXISTS orders (id int); {statement}; SELECT id FROM orders")
+        return [row[0] for row in cursor]
+
+
+def append_record(number: str) -> list[int]:
+    with open("/data/records", "a+", encoding="ascii") as file:
+        if number:
+            file.write(f"\n{number};")  # a torn record lacks its semicolon
+            file.flush()
+            os.fsync(file.fileno())
+        file.seek(0)
+        return [int(line.partition(";")[0]) for line in file if ";" in line]
+
+
+def insert_note(number: int) -> list[int]:
+    with contextlib.closing(sqlite3.connect("/state/notes.db")) as database, database:
+        database.execute("PRAGMA synchronous = EXTRA")
+        database.execute("CREATE TABLE IF NOT EXISTS notes (id int)")
+        database.execute("INSERT INTO notes VALUES (?)", (number,))
+        return [row[0] for row in database.execute("SELECT id FROM notes")]
+
+
+def resolves(name: str) -> bool:
+    try:
+        return bool(socket.gethostbyname(name))
+    except OSError:
+        return False
+
+
+def observe() -> dict[str, Any]:
+    """What a container can see of its surroundings."""
+    stack = os.environ["APP_STACK"]
+    return {"release": RELEASE, "variables": {name: value for name, value in os.environ.items() if name.startswith("APP_")},
+            "settings": Path("/etc/app.conf").read_text(), "user": [os.getuid(), os.getgid()], "directory": os.getcwd(),
+            "mounts": {path: os.access(path, os.W_OK) for path in ("/etc/app.conf", "/state", "/uploads") if os.path.exists(path)},
+            "service-names": [name for name in ("db", "store", "web", "site", "worker", "cache") if resolves(name)],
+            "container-names": resolves(f"{stack}-worker-1"), "network-names": resolves(f"worker.{stack}_default"),
+            "resolver": [line for line in Path("/etc/resolv.conf").read_text().splitlines() if line.startswith("nameserver")]}
+
+
+def route(path: str) -> Any:
+    store, _, number = path[1:].partition("/")
+    if store == "observe":
+        return {ROLE: observe(), **(call_service("worker", path, 30) if ROLE == "web" else {})}
+    if store == "notes":
+        return insert_note(int(number)) if ROLE == "worker" else call_service("worker", path)
+    return append_record(number) if ROLE == "db" else query_orders(f"INSERT INTO orders (id) VALUES ({int(number)})", path)
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_POST(self) -> None:
+        try:
+            status, body = 200, json.dumps(route(self.path))
+        except Exception as error:
+            status, body = 503, repr(error)
+        self.send_response_only(status)
+        self.send_header("Content-Length", str(len(body.encode())))
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+
+def exit_without_disk(directory: str) -> None:
+    """As PostgreSQL does, the process exits when it cannot write."""
+    with contextlib.suppress(OSError):
+        while True:
+            with open(f"{directory}/checkpoint", "wb", buffering=0) as file:
+                file.write(bytes(4096))
+                os.fsync(file.fileno())
+            time.sleep(2)
+    os._exit(1)
+
+
+def follow_orders() -> None:
+    while True:
+        with contextlib.suppress(Exception):
+            print(len(query_orders()), "orders", flush=True)
+        time.sleep(10)
+
+
+def migrate() -> None:
+    kind = os.environ["APP_MIGRATION"].partition("-")[0]
+    time.sleep(MIGRATION_S[kind])
+    if kind == "failing":
+        sys.exit("the column exists already")
+    query_orders(f"ALTER TABLE orders ADD COLUMN IF NOT EXISTS added_by_{RELEASE['number']} int")
+
+
+def serve() -> None:
+    if ROLE == "web" and RELEASE["crashes"]:
+        sys.exit("ImportError: no module named checkout")
+    if directory := {"db": "/data", "worker": "/state"}.get(ROLE):
+        threading.Thread(target=exit_without_disk, args=(directory,), daemon=True).start()
+    if ROLE == "worker":
+        threading.Thread(target=follow_orders, daemon=True).start()
+    socketserver.ThreadingTCPServer.allow_reuse_address = True
+    socketserver.ThreadingTCPServer(("", PORT), Handler).serve_forever()
+
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGALRM, lambda *_: os._exit(143 if ROLE == "migrate" else 0))
+    signal.signal(signal.SIGTERM, lambda *_: signal.setitimer(signal.ITIMER_REAL, SHUTDOWN_S if ROLE == "db" else 0.05))
+    migrate() if ROLE == "migrate" else serve()

@@ -1,0 +1,111 @@
+"""What has to hold once the faults have stopped, and once everything is removed."""
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+
+from deploying import deploy, differences
+from lab import wait
+from project import APP_IMAGE, STACK, STAND_IN_IMAGE
+from servers import Server
+from watchers import excuse_reported_losses, keeper_of, status_problems
+from world import STORES, Broken, World, now
+
+CONVERGE_S = 90
+# The commands that a status may recommend, the least destructive first.
+REMEDIES = (r"volume promote [\w./-]+", r"(?:volume )?move [\w./-]+ --empty", r"forget h\d+")
+
+
+def persists(problem: Callable[[], object], seconds: float = CONVERGE_S, interval_s: float = 1) -> str:
+    """The problem, if it is still there after that time."""
+    return "" if wait(lambda: not problem(), seconds, interval_s) else str(problem() or "")
+
+
+def await_service(world: World, seconds: float = CONVERGE_S) -> str:
+    """Waits for a new write to each store through each server. Returns what still fails."""
+    began = now()
+    return persists(lambda: [f"{store} through {server.name}: {world.failing.get((server.name, store), (0, 'no response'))[1]}"
+                             for server in world.servers for store in STORES
+                             if server.init and world.should_serve and world.served.get((server.name, store), 0) < began], seconds, 0.1)
+
+
+def follow_remedies(world: World) -> None:
+    """Runs what `kith status` recommends for a lost host. Each command has to work, and only --empty announces a total loss."""
+    followed: list[str] = []
+    for _ in range(8):
+        text = " ".join(status_problems(world))
+        remedy = next((found for pattern in REMEDIES for found in re.findall(f"`kith ({pattern})`", text) if found not in followed), "")
+        if not remedy:
+            return
+        followed.append(remedy)
+        if "--empty" in remedy:
+            world.excuse_loss(keeper_of(remedy))
+            world.emptied = True
+        outcome = world.kith(*remedy.split(), may_fail=True)
+        if not outcome.ok and persists(lambda: remedy in " ".join(status_problems(world)), 30):
+            world.violate("remedy", remedy.removeprefix("volume ").split()[0], f"kith {remedy}: {outcome.output}\nThe status was: {text}")
+
+
+def check_ledgers(world: World) -> None:
+    excuse_reported_losses(world)
+    for store, ledger in world.ledgers.items():
+        if lost := ledger.take_unexcused():
+            world.violate("lost-write", store, f"{len(lost)} acknowledged writes are missing, from number {lost[0]} to {lost[-1]}")
+
+
+def disagreement(world: World) -> str:
+    views = {server.name: str([[row[key] for key in keys] for noun, *keys in (("services", "name", "count"), ("volumes", "name", "host"))
+                               for row in world.query(noun, via=server) or []]) for server in world.servers}
+    return str(views) if len(set(views.values())) > 1 else ""
+
+
+def demand(world: World, check: str, subject: str, problem: str) -> None:
+    if problem:
+        world.violate(check, subject, f"{problem}\nThe status has: {status_problems(world)}")
+        raise Broken()
+
+
+def converge(world: World) -> None:
+    """Without faults the site serves again unaided, the last good files deploy, and then the status is clean."""
+    demand(world, "no-recovery", "site", await_service(world))
+    demand(world, "no-recovery", "hosts", persists(lambda: disagreement(world)))
+    if world.in_effect:
+        demand(world, "no-recovery", "containers", persists(lambda: differences(world, world.project)))
+    else:
+        wait(lambda: not world.running("migrate") and not status_problems(world), 30 if world.recovering else 0, 1)
+        world.recovering = False
+        if not deploy(world, world.project):
+            raise Broken()
+    if alarm := persists(lambda: status_problems(world)):
+        world.violate("false-alarm", "status", alarm)
+        raise Broken()
+    demand(world, "no-recovery", "site", await_service(world))
+    check_ledgers(world)
+    for ledger in world.ledgers.values():
+        ledger.end_excuses(now())
+    world.recovering, world.recent, world.converged = False, [], now()
+
+
+def leftovers(server: Server) -> dict[str, str]:
+    own_mounts = {str(path) for path in server.disks.values()}
+    programs = {line.split()[1] for line in server.shell("ps -e -o stat=,comm=").splitlines() if not line.startswith("Z")}
+    found = {"process": programs - {"bash", "sleep", "sh", "ps", *(["kithd"] if server.daemon else [])},
+             "mount": {path for path in server.shell("findmnt -rno TARGET").split() if path.startswith(f"{server.data}/")} - own_mounts,
+             "rule": set(server.shell("nft list tables").splitlines()),
+             "image": set(server.shell(f"find {server.data}/images -name application.py -o -name pg_isready || :").split())}
+    return {kind: f"{server.name}: {' '.join(sorted(names))[:400]}" for kind, names in found.items() if names}
+
+
+def remove_everything(world: World) -> None:
+    world.should_serve = False
+    for server in world.servers:  # `kith restore` asks the operator to delete the data that it has replaced
+        server.shell(f"rm -rf {server.data}/data/_pool/replaced {server.data}/data/_backups/replaced")
+    world.kith("down", STACK, "--volumes")
+    for name in [APP_IMAGE] if world.project.postgres else [APP_IMAGE, STAND_IN_IMAGE]:
+        world.kith("push", "--untag", name, "-p", STACK)
+    world.kith("registry collect")
+    world.kith("images prune")
+    persists(lambda: any(leftovers(server).keys() - {"image"} for server in world.servers), interval_s=2)
+    world.kith("images prune")
+    for kind, detail in {kind: detail for server in world.servers for kind, detail in leftovers(server).items()}.items():
+        world.violate("leftover", kind, detail)

@@ -1,0 +1,89 @@
+"""What runs on the servers according to /proc. Nothing here asks Kith."""
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import glob
+import json
+import os
+import re
+import threading
+from pathlib import Path
+
+from servers import Server
+
+MAIN_COMMAND = re.compile(rb"(python3\0/app/application.py|postgres)\0")
+
+
+@dataclasses.dataclass
+class Container:
+    pid: int
+    server: Server | None  # None under Docker
+    variables: dict[str, str]
+    release: int
+    settings: str
+
+    @property
+    def role(self) -> str:
+        return self.variables["APP_ROLE"]
+
+
+def read_proc(pid: int, name: str) -> bytes:
+    """Empty if the process or the file is gone."""
+    try:
+        with open(f"/proc/{pid}/{name}", "rb", buffering=0) as file:
+            return file.read()
+    except OSError:
+        return b""
+
+
+def is_main_process(pid: int) -> bool:
+    return bool(MAIN_COMMAND.fullmatch(read_proc(pid, "cmdline")))
+
+
+def pid_namespace(pid: int) -> str:
+    try:
+        return os.readlink(f"/proc/{pid}/ns/pid")
+    except OSError:
+        return ""
+
+
+def ancestors(pid: int) -> list[int]:
+    fields = read_proc(pid, "stat").rpartition(b")")[2].split()
+    return [int(fields[1]), *ancestors(int(fields[1]))] if fields else []
+
+
+class ProcessTable:
+    def __init__(self, servers: list[Server]) -> None:
+        self.servers = servers
+        self.seen: dict[int, Container] = {}  # in the order of their starts, including those that have exited
+        self.cgroups: set[str] = set()
+        self.lock = threading.Lock()
+
+    def inspect(self, pid: int) -> None:
+        parents = ancestors(pid)
+        variables = dict(entry.partition("=")[::2] for entry in read_proc(pid, "environ").decode(errors="replace").split("\0"))
+        namespaces = set(map(pid_namespace, parents)) - {""}
+        container = Container(pid, next((server for server in self.servers if pid_namespace(server.init) in namespaces), None), variables,
+                              json.loads(read_proc(pid, "root/app/release.json") or "{}").get("number", 0),
+                              read_proc(pid, "root/etc/app.conf").decode())
+        # A backend of PostgreSQL has the command line of its parent for a moment.
+        if "APP_ROLE" in variables and parents and parents[0] not in self.seen and is_main_process(pid):
+            self.seen[pid] = container
+            self.cgroups |= {line.split(":", 2)[2] for line in read_proc(pid, "cgroup").decode().split() if "kith-instances/" in line}
+
+    def scan(self) -> list[Container]:
+        """The containers that run now. All of them ran at one instant."""
+        with self.lock:
+            pids = [pid for pid in map(int, filter(str.isdigit, os.listdir("/proc"))) if is_main_process(pid)]
+            for pid in pids:
+                if pid not in self.seen:
+                    self.inspect(pid)
+            return [self.seen[pid] for pid in pids if pid in self.seen and read_proc(pid, "cmdline")]
+
+    def remove_cgroups(self) -> None:
+        """A power loss leaves them behind, because the servers share the kernel."""
+        for group in sorted(self.cgroups, reverse=True):
+            for path in glob.glob(f"/sys/fs/cgroup{group}") + glob.glob(f"/sys/fs/cgroup/*{group}"):
+                with contextlib.suppress(OSError):
+                    Path(path).rmdir()

@@ -1,0 +1,127 @@
+"""The Compose project that the operator edits, and its images."""
+from __future__ import annotations
+
+import dataclasses
+import json
+import os
+import shutil
+from pathlib import Path
+from typing import Any
+
+import images
+from copy_lab import host_image, sh
+
+STACK, DOMAIN = "shop", "shop.example"
+APP_IMAGE, STAND_IN_IMAGE = "shop-app:latest", "shop-records:latest"
+NOTES_MOUNTS = {"volume": "notes:/state", "anonymous": "/state", "directory": "./state:/state", "file": "./notes.db:/state/notes.db"}
+UPLOADS_MOUNTS = {"none": [], "volume": ["uploads:/uploads"], "shared": ["orders:/uploads:ro"], "content": ["./assets:/uploads:ro"]}
+LISTENS = {"test": ["CMD", "bash", "-c", "</dev/tcp/127.0.0.1/8000"], "interval": "5s", "start_period": "1m"}
+
+
+@dataclasses.dataclass(frozen=True)
+class Project:
+    """One state of the project's files."""
+    postgres: bool
+    notes: str  # a key of NOTES_MOUNTS
+    migration: str  # KIND-NUMBER; empty without the service
+    copies: str = "off"  # or the kind of failover
+    backups: bool = False
+    release: int = 1
+    crashes: bool = False
+    greeting: str = "hello"
+    settings: str = "theme = 0"
+    replicas: int = 2
+    uploads: str = "none"  # a key of UPLOADS_MOUNTS
+    port: int = 8080
+    ingress: bool = False
+    cache: bool = False
+    db: str = "db"
+    web: str = "web"
+
+    def service(self, role: str) -> str:
+        return {"db": self.db, "web": self.web}.get(role, role)
+
+    def counts(self) -> dict[str, int]:
+        """How many containers of each role keep running."""
+        return {"db": 1, "web": self.replicas, "worker": 1, "cache": int(self.cache)}
+
+    def protects(self, role: str) -> bool:
+        """Whether `copies` and `backups` apply to that role. A mounted file is not a volume."""
+        return role == "db" or self.notes != "file"
+
+
+class Checkout:
+    """The directory of one stack's project. `debian_images` is the OCI layout with PostgreSQL and Python, if the project uses them."""
+
+    def __init__(self, directory: Path, stack: str, debian_images: str, backups: Path) -> None:
+        self.directory, self.stack, self.debian_images, self.backups = directory, stack, debian_images, backups
+        self.file, self.layout = directory / "compose.yaml", directory / "images"
+        for name in ("state", "assets"):
+            (directory / name).mkdir(parents=True)
+        (directory / "notes.db").touch()
+        (directory / "assets/logo.txt").write_text("logo")
+        if debian_images:
+            shutil.copytree(debian_images, self.layout, copy_function=link_blob)
+        else:
+            host_image(str(self.layout))
+
+    def build(self, release: int, crashes: bool) -> str:
+        layer, tag = self.directory / "layer.tar", f"release-{release}"
+        if f'"{tag}"' not in (self.layout / "index.json").read_text():
+            layer.write_bytes(images.layer({"app": None, "app/application.py": Path(__file__).with_name("application.py").read_text(),
+                                            "app/release.json": json.dumps({"number": release, "crashes": crashes})}, links=False))
+            sh("umoci", "raw", "add-layer", "--image", f"{self.layout}:{'python' if self.debian_images else 'host'}", "--tag", tag,
+               str(layer))
+        return f"oci:{self.layout}:{tag}"
+
+    def write(self, project: Project) -> dict[str, str]:
+        """Writes the files and builds the images. Returns the source of each image name that has to be pushed."""
+        (self.directory / ".env").write_text(f"GREETING='{project.greeting}'\nPASSWORD=correct-horse\n")
+        (self.directory / "app.conf").write_text(project.settings)
+        self.file.write_text(json.dumps(self.compose(project), indent=2))
+        return {APP_IMAGE: self.build(project.release, project.crashes),
+                **({} if project.postgres else {STAND_IN_IMAGE: self.build(0, False)})}
+
+    def container(self, project: Project, role: str, mounts: list[str], **variables: str) -> dict[str, Any]:
+        password = {"PGPASSWORD": "${PASSWORD}"} if project.postgres else {}
+        return {"image": APP_IMAGE, "command": ["python3", "/app/application.py"], "user": "0", "restart": "always", "healthcheck": LISTENS,
+                "environment": {"APP_ROLE": role, "APP_STACK": self.stack, "APP_DATABASE": project.db, **password, **variables},
+                "volumes": mounts + ([] if project.postgres else ["/usr:/usr:ro"]), "x-kith": {}}
+
+    def database(self, project: Project) -> dict[str, Any]:
+        if not project.postgres:
+            return {**self.container(project, "db", ["orders:/data"]), "image": STAND_IN_IMAGE}
+        return {**self.container(project, "db", ["orders:/var/lib/postgresql/data"], POSTGRES_PASSWORD="${PASSWORD}"),
+                "image": f"oci:{self.debian_images}:postgres", "command": ["postgres"],
+                "healthcheck": {"test": "pg_isready -h 127.0.0.1 -U postgres", "interval": "5s", "start_period": "2m"}}
+
+    def compose(self, project: Project) -> dict[str, Any]:
+        roles = {"db": self.database(project)}
+        after = {project.db: {"condition": "service_healthy"}}
+        if project.migration:
+            roles["migrate"] = {**self.container(project, "migrate", [], APP_MIGRATION=project.migration), "restart": "no",
+                                "healthcheck": {"disable": True}, "depends_on": after}
+            after = {**after, "migrate": {"condition": "service_completed_successfully"}}
+        for role, mounts in (("web", UPLOADS_MOUNTS[project.uploads]), ("worker", [NOTES_MOUNTS[project.notes]])):
+            roles[role] = {**self.container(project, role, ["./app.conf:/etc/app.conf:ro", *mounts], APP_GREETING="${GREETING}"),
+                           "depends_on": after}
+        roles["web"].update({"ports": [f"{project.port}:8000"], "deploy": {"replicas": project.replicas},
+                             "x-kith": {"ingress": DOMAIN} if project.ingress else {}})
+        if project.cache:
+            roles["cache"] = self.container(project, "cache", [])
+        for role in filter(project.protects, ("db", "worker")):
+            if project.copies != "off":
+                roles[role]["x-kith"]["data"] = {"copies": 1, "every": "5s", "failover": project.copies}
+            if project.backups:
+                roles[role]["x-kith"]["backup"] = {"to": str(self.backups)}
+        volumes = ["orders"] + [name for name, kind in (("notes", project.notes), ("uploads", project.uploads)) if kind == "volume"]
+        return {"name": self.stack, "services": {project.service(role): service for role, service in roles.items()},
+                "volumes": {name: {} for name in volumes}}
+
+
+def link_blob(source: str, target: str) -> None:
+    """Blobs are large and never change."""
+    if "/blobs/" in source and os.stat(source).st_dev == os.stat(os.path.dirname(target)).st_dev:
+        os.link(source, target)
+    else:
+        shutil.copy(source, target)

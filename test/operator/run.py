@@ -1,0 +1,193 @@
+#!/usr/bin/python3
+"""A generated operator: deploys, commands and faults on real hosts, under checks that do not trust Kith. Needs root.
+
+Without FILEs it draws sequences for $KITH_MINUTES (default: 60), from new seeds or from $KITH_SEED onwards. A sequence with
+a violation that known-faults.txt does not list is shrunk, and saved in the output directory. With FILEs it replays them.
+README.md in this directory explains the steps and the checks.
+"""
+from __future__ import annotations
+
+import argparse
+import collections
+import dataclasses
+import itertools
+import json
+import os
+import random
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path += [str(ROOT / directory) for directory in ("scripts/lib", "test/support/labs", "test/chaos")]
+import app_images  # noqa: E402
+import sequences  # noqa: E402
+from cluster import Skipped, finish  # noqa: E402
+from copy_lab import isolate_mounts  # noqa: E402
+from drivers.docker_engine import DockerEngine  # noqa: E402
+from play import Player, Setup  # noqa: E402
+from proxied import debian_haproxy  # noqa: E402
+from sequences import Coverage, Sequence  # noqa: E402
+from steps.planted import CONTROLS  # noqa: E402
+from violations import Violation, known_as, known_faults  # noqa: E402
+
+RUN_TIMEOUT_S = 2400
+
+
+@dataclasses.dataclass
+class Result:
+    violations: list[Violation]
+    executed: list[str]
+    writes: int
+
+    def unknown(self) -> list[Violation]:
+        return [violation for violation in self.violations if not known_as(violation)]
+
+
+def play_inside(directory: Path) -> None:
+    """The entry point in the new namespaces."""
+    setup = Setup(**json.loads((directory / "setup.json").read_text()))
+    player = Player(directory, setup, sequences.parse((directory / "sequence.steps").read_text()))
+    player.play()
+    result = Result(player.world.violations, player.executed, sum(ledger.total for ledger in player.world.ledgers.values()))
+    (directory / "result.json").write_text(json.dumps(dataclasses.asdict(result)))
+
+
+class Runner:
+    def __init__(self, build: str, previous_build: str, output: Path) -> None:
+        isolate_mounts()
+        self.build, self.previous_build, self.output = os.path.abspath(build), os.path.abspath(previous_build), output
+        output.mkdir(parents=True, exist_ok=True)
+
+    def run(self, name: str, sequence: Sequence) -> Result:
+        """Keeps the logs in the output directory, under `name`."""
+        if sequence.start["docker"] == "yes":
+            DockerEngine("", "")  # downloads are impossible from inside
+        if sequence.has("upgrade") and not os.path.exists(f"{self.previous_build}/kithd"):
+            raise Skipped("an upgrade needs the previous release: run scripts/build --release 30dba99e")
+        images = app_images.layout("postgres", "python") if sequence.start["database"] == "postgres" else ""
+        kept = self.output / name
+        kept.mkdir(exist_ok=True)
+        with tempfile.TemporaryDirectory(prefix="kith-op-") as temporary, open(kept / "operator.log", "wb") as log:
+            directory = Path(temporary)
+            directory.chmod(0o755)
+            (directory / "sequence.steps").write_text(str(sequence))
+            (directory / "setup.json").write_text(json.dumps(dataclasses.asdict(Setup(self.build, self.previous_build, images))))
+            shutil.copy(debian_haproxy(), directory)
+            path = f"{directory}:/usr/sbin:/usr/bin:/sbin:/bin"
+            # The shell is process 1, and reaps orphans.
+            subprocess.run(["unshare", "--mount", "--net", "--pid", "--fork", "--mount-proc", "--kill-child", "bash", "-c", '"$@"; exit',
+                            "init", "timeout", str(RUN_TIMEOUT_S), sys.executable, __file__, "--inside", temporary],
+                           stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={"PATH": path, "LC_ALL": "C.UTF-8"}, check=False)
+            for file in (*directory.glob("*.log"), *directory.glob("*.steps"), *directory.glob("result.json")):
+                shutil.copy(file, kept)
+            if not (directory / "result.json").exists():
+                return Result([Violation("harness", "run", [], f"it did not finish: see {log.name}")], [], 0)
+        found = json.loads((kept / "result.json").read_text())
+        return Result([Violation(**fields) for fields in found["violations"]], found["executed"], found["writes"])
+
+    def shrink(self, name: str, sequence: Sequence, violation: Violation, minutes: float) -> None:
+        deadline = time.monotonic() + 60 * minutes
+
+        def still_fails(candidate: Sequence) -> bool:
+            return time.monotonic() < deadline and any((other.check, other.subject) == (violation.check, violation.subject)
+                                                       for other in self.run(f"{name}-shrinking", candidate).unknown())
+
+        shortest = sequences.shrink(Sequence(sequence.start, sequence.steps[:violation.steps_begun]), still_fails)
+        path = self.output / f"{name}.steps"
+        path.write_text(f"# {violation.check} {violation.subject}: {violation.detail.splitlines()[0][:100]}\n{shortest}")
+        print(f"replay it with: test/operator/run.py {path}\n{shortest}", flush=True)
+
+    def judge(self, name: str, sequence: Sequence, shrink_minutes: float) -> Result:
+        began, result = time.monotonic(), self.run(name, sequence)
+        known = sorted(set(map(known_as, result.violations)) - {""})
+        print(f"{'FAILED' if result.unknown() else 'ok'}: {name}: {len(result.executed)} steps and {result.writes} writes in "
+              f"{time.monotonic() - began:.0f} s" + f"; known: {' '.join(known)}" * bool(known), *result.unknown(), sep="\n    ", flush=True)
+        if result.unknown():
+            self.shrink(name, sequence, result.unknown()[0], shrink_minutes)
+        return result
+
+    def replay(self, path: Path, shrink_minutes: float = 0) -> bool:
+        """The replay of a known fault has to show that fault, so that the list cannot outlive a fix."""
+        result = self.judge(path.stem, sequences.parse(path.read_text(encoding="utf-8-sig")), shrink_minutes)
+        listed = [fault for fault in known_faults() if fault.replay == path.stem]
+        if listed and not any(fault.matches(violation) for fault in listed for violation in result.violations):
+            print(f"FAILED: {path.stem} did not show its fault. If that is fixed, remove it from known-faults.txt")
+            return False
+        return not result.unknown()
+
+    def control(self, steps: str) -> bool:
+        expected = CONTROLS[steps]
+        result = self.run("control-" + expected[0].split()[0], sequences.parse(f"start\n{steps}"))
+        missed = set(expected) - {f"{violation.check} {violation.subject}" for violation in result.unknown()}
+        print(f"FAILED: planted faults were missed: {', '.join(missed)}" if missed else f"ok: caught {', '.join(expected)}", flush=True)
+        return not missed
+
+
+def has_docker() -> bool:
+    try:
+        return bool(DockerEngine("", ""))
+    except Skipped as reason:
+        print(f"skipped: the comparison with Docker: {reason}")
+        return False
+
+
+def soak(runner: Runner, minutes: float, jobs: int, shrink_minutes: float) -> list[bool]:
+    """`minutes` is the sum over all clusters. A given seed always draws the same sequence; new ones prefer pairs that have not run."""
+    fixed, with_docker = os.environ.get("KITH_SEED"), has_docker()
+    seeds = itertools.count(int(fixed or random.SystemRandom().randrange(10 ** 9)))
+    history = runner.output / "executed.txt"
+    history.touch()
+    deadline = time.monotonic() + 60 * minutes / jobs
+    results: list[Result] = []
+
+    def coverage() -> Coverage:
+        return Coverage(map(str.split, history.read_text().splitlines()))
+
+    def work(_: int) -> None:
+        while time.monotonic() < deadline:
+            seed = next(seeds)
+            result = runner.judge(str(seed), sequences.draw(seed, Coverage() if fixed else coverage(), with_docker), shrink_minutes)
+            results.append(result)
+            with history.open("a") as file:
+                print(*result.executed, file=file)
+
+    with ThreadPoolExecutor(jobs) as executor:
+        list(executor.map(work, range(jobs)))
+    print(coverage().report())
+    for name, count in collections.Counter(name for result in results for name in set(map(known_as, result.violations)) if name).items():
+        print(f"known fault {name}: in {count} of {len(results)} sequences")
+    return [not result.unknown() for result in results]
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("files", nargs="*", type=Path, metavar="FILE", help="a sequence to replay")
+    parser.add_argument("--build", default=os.environ.get("KITH_BUILD", ROOT / "build"), help="the programs to test")
+    parser.add_argument("--previous", default=ROOT / "build/release-30dba99e/build", help="the programs that an upgrade starts from")
+    parser.add_argument("--output", type=Path, default=ROOT / "build/operator", help="for logs, failing sequences and the pairs that ran")
+    parser.add_argument("--jobs", type=int, default=1, help="clusters that run at the same time, and share $KITH_MINUTES")
+    parser.add_argument("--shrink", type=float, metavar="MINUTES", help="for each failure; default: 10, and 0 for FILEs")
+    parser.add_argument("--controls", action="store_true", help="plant faults, which the checks have to catch")
+    parser.add_argument("--inside", type=Path, help=argparse.SUPPRESS)
+    options = parser.parse_args()
+    if options.inside:
+        play_inside(options.inside)
+        return 0
+    runner = Runner(options.build, options.previous, options.output)
+    if options.files or options.controls:
+        with ThreadPoolExecutor(options.jobs) as executor:
+            passed = [*executor.map(runner.control, CONTROLS if options.controls else []),
+                      *executor.map(lambda path: runner.replay(path, options.shrink or 0), options.files)]
+    else:
+        passed = soak(runner, float(os.environ.get("KITH_MINUTES", 60)), options.jobs, 10 if options.shrink is None else options.shrink)
+    print(f"{sum(passed)} passed, {len(passed) - sum(passed)} failed")
+    return 0 if all(passed) else 1
+
+
+if __name__ == "__main__":
+    finish(main)

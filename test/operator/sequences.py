@@ -1,0 +1,139 @@
+"""Sequences of steps: their text form, how they are drawn, which pairs they cover, and how a failing one is shrunk.
+
+    start hosts=3 copies=automatic     the cluster and the first deploy; START has the defaults
+    migration slow &                   with &, the next step begins while this one runs
+    power-off db
+    wait 40
+    repair
+"""
+from __future__ import annotations
+
+import collections
+import dataclasses
+import itertools
+import random
+from collections.abc import Callable, Iterable, Iterator
+
+from project import NOTES_MOUNTS
+from steps import KINDS, Kind
+
+START = {"hosts": "3", "disks": "1", "database": "stand-in", "notes": "volume", "migrate": "no", "copies": "off", "docker": "no"}
+DRAWN = [kind for kind in KINDS.values() if kind.family]
+FAMILIES = sorted({kind.family for kind in DRAWN})
+COMPARED_WITH_DOCKER = ("code", "shape", "services")
+PAIR_WINDOW = 3  # two steps are a pair if the second is among the next three
+LENGTH = 10
+
+
+@dataclasses.dataclass(frozen=True)
+class Sequence:
+    start: dict[str, str]
+    steps: list[str]
+
+    def __str__(self) -> str:
+        options = [f"{name}={value}" for name, value in self.start.items() if value != START[name]]
+        return "\n".join([" ".join(["start", *options]), *self.steps]) + "\n"
+
+    def has(self, name: str) -> bool:
+        return any(kind_of(line).name == name for line in self.steps)
+
+
+def kind_of(line: str) -> Kind:
+    return KINDS[line.split()[0]]
+
+
+def parse(text: str) -> Sequence:
+    lines = [" ".join(words) for line in text.splitlines() if (words := line.partition("#")[0].split())]
+    if not lines or lines[0].split()[0] != "start":
+        raise ValueError("the first step must be `start`")
+    start = dict(word.partition("=")[::2] for word in lines[0].split()[1:])
+    if unknown := sorted(start.keys() - START.keys() | {line.split()[0] for line in lines[1:]} - KINDS.keys()):
+        raise ValueError(f"unknown steps or options: {' '.join(unknown)}")
+    return Sequence({**START, **start}, lines[1:])
+
+
+class Coverage:
+    """Counts ordered pairs of steps that ran on one cluster."""
+
+    def __init__(self, runs: Iterable[list[str]] = ()) -> None:
+        self.kinds: collections.Counter[tuple[str, str]] = collections.Counter()
+        self.families: collections.Counter[tuple[str, str]] = collections.Counter()
+        for names in runs:
+            kinds = [KINDS[name] for name in names if name in KINDS and KINDS[name].family]
+            for index, second in enumerate(kinds):
+                for first in kinds[max(0, index - PAIR_WINDOW):index]:
+                    self.kinds[first.name, second.name] += 1
+                    self.families[first.family, second.family] += 1
+
+    def weight(self, earlier: list[Kind], kind: Kind) -> int:
+        return 1 + sum(2 * (not self.kinds[first.name, kind.name]) + 60 * (not self.families[first.family, kind.family])
+                       for first in earlier[-PAIR_WINDOW:])
+
+    def report(self) -> str:
+        rows = [f"{'first/then':<11}" + "".join(f"{family[:5]:>6}" for family in FAMILIES)]
+        rows += [f"{first:<11}" + "".join(f"{self.families[first, then] or '-':>6}" for then in FAMILIES) for first in FAMILIES]
+        return "\n".join([*rows, f"pairs of families: {len(self.families)} of {len(FAMILIES) ** 2}; pairs of kinds: {len(self.kinds)} "
+                                 f"of {len(DRAWN) ** 2} ({100 * len(self.kinds) // len(DRAWN) ** 2} %)"])
+
+
+def draw_steps(rng: random.Random, coverage: Coverage, kinds: list[Kind], copies: str, overlap: float) -> Iterator[str]:
+    drawn: list[Kind] = []
+    latest = {"copies": f"copies {copies}"}
+    faulty = False
+    while len(drawn) < LENGTH:
+        kind, = rng.choices(kinds, [coverage.weight(drawn, kind) for kind in kinds])
+        prepared = kind.family != "revert"  # a revert applies to the deploy just before it
+        lines = [line for line in kind.needs if not prepared or latest.get(kind_of(line).name) != line]
+        if lines and faulty:
+            faulty = False
+            yield "repair"
+        lines.append(f"{kind.name} {rng.choice(kind.arguments)}".strip())
+        drawn += map(kind_of, lines)
+        latest.update((kind_of(line).name, line) for line in lines)
+        yield from lines[:-1]
+        yield lines[-1] + " &" * (kind.may_overlap and rng.random() < overlap)
+        if kind.lasts and kind.name not in ("crash", "reboot", "revert-disk"):
+            yield f"wait {rng.choice((3, 3, 25, 50))}"
+        faulty |= kind.lasts
+        if faulty and rng.random() < 0.6:
+            faulty = False
+            yield "repair"
+
+
+def draw(seed: int, coverage: Coverage, with_docker: bool) -> Sequence:
+    rng = random.Random(seed)
+    start = {**START, "hosts": rng.choice("334"), "disks": rng.choice("12"), "migrate": rng.choice(("yes", "no")),
+             "notes": rng.choice(["volume", "anonymous", *NOTES_MOUNTS])}
+    if rng.random() < 0.08 and with_docker:
+        edits = [kind for kind in DRAWN if kind.family in COMPARED_WITH_DOCKER]
+        return Sequence({**start, "docker": "yes"}, list(draw_steps(rng, coverage, edits, "off", overlap=0)))
+    start["copies"] = rng.choice(("off", "automatic", "automatic", "manual"))
+    if rng.random() < 0.12:
+        start.update(database="postgres", migrate="yes")
+    sequence = Sequence(start, list(draw_steps(rng, coverage, DRAWN, start["copies"], overlap=0.2)))
+    return Sequence({**start, "disks": "2"}, sequence.steps) if sequence.has("missing-disk") else sequence
+
+
+def simpler(sequence: Sequence) -> Iterator[Sequence]:
+    """Candidates with fewer steps, options or overlaps, the largest reductions first."""
+    steps = sequence.steps
+    for size in itertools.takewhile(bool, (len(steps) >> shift for shift in itertools.count())):
+        for at in range(0, len(steps), size):
+            yield Sequence(sequence.start, steps[:at] + steps[at + size:])
+    for name, default in START.items():
+        yield Sequence({**sequence.start, name: default}, steps)
+    yield Sequence(sequence.start, [line.removesuffix(" &") for line in steps])
+
+
+def shrink(sequence: Sequence, still_fails: Callable[[Sequence], bool]) -> Sequence:
+    """Delta debugging: takes the first simpler candidate that still fails, until there is none."""
+    tried = {str(sequence)}
+    while True:
+        for candidate in simpler(sequence):
+            if str(candidate) not in tried:
+                tried.add(str(candidate))
+                if still_fails(candidate):
+                    sequence = candidate
+                    break
+        else:
+            return sequence

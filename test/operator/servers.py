@@ -1,0 +1,165 @@
+"""Servers with their own network, processes, mounts and disks, and the faults that they can have.
+
+The caller runs in network, mount and pid namespaces of its own. They have no route to the outside, and everything ends with them.
+"""
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import json
+import os
+import signal
+import struct
+import subprocess
+import uuid
+from pathlib import Path
+
+from copy_lab import FS_IOC_SHUTDOWN, WITHOUT_FLUSH, sh
+from lab import wait
+
+NETWORK = "10.91.0"
+TUNNEL_PORT = 5482
+DISK_SIZE = "8G"
+LIFETIME_S = 7200
+STOP_TIMEOUT_S = 120  # as in the systemd unit
+
+
+def make_network(directory: Path) -> None:
+    (directory / "resolv.conf").write_text(f"nameserver {NETWORK}.254\noptions timeout:1 attempts:1\n")  # it refuses all queries
+    sh("sh", "-ec", f"""ip link set lo up
+        ip link add br0 up address 02:00:00:00:00:fe type bridge
+        ip addr add {NETWORK}.254/24 dev br0
+        mount --bind {directory}/resolv.conf /etc/resolv.conf""")
+
+
+def children_of(pid: int) -> list[int]:
+    return [int(word) for word in subprocess.run(["pgrep", "-P", str(pid)], capture_output=True, check=False).stdout.split()]
+
+
+class Server:
+    """With two disks, the second one has the data of services."""
+
+    def __init__(self, directory: Path, number: int, build: str, disks: int) -> None:
+        self.number, self.build = number, build
+        self.name, self.address = f"h{number}", f"{NETWORK}.{number}"
+        self.data = directory / self.name
+        self.token = directory / f"{self.name}.token"
+        self.disks = {directory / f"{self.name}.{n}.img": path for n, path in enumerate([self.data, self.data / "data"][:disks])}
+        self.init = 0  # the pid of its process 1; 0 while it is off
+        self.faults: set[str] = set()
+        self.daemon: subprocess.Popen[bytes] | None = None  # None unless it should be running
+        self.data.mkdir()
+        for image in self.disks:
+            sh("mkfs.ext4", "-q", "-m0", "-E", "lazy_itable_init=1,lazy_journal_init=1", str(image), DISK_SIZE)
+
+    def command(self, *words: str) -> list[str]:
+        return ["nsenter", "--target", str(self.init), "--mount", "--net", "--pid", "--uts", *words]
+
+    def shell(self, script: str) -> str:
+        return str(sh(*self.command("sh", "-ec", script)))
+
+    def power_on(self, data_disk: bool = True) -> None:
+        self.namespaces = subprocess.Popen(["unshare", "--mount", "--net", "--pid", "--uts", "--fork", "--mount-proc", "bash", "-c",
+                                            f"echo; sleep {LIFETIME_S} & wait"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        assert self.namespaces.stdout
+        self.namespaces.stdout.readline()
+        self.init, = children_of(self.namespaces.pid)
+        sh("ip", "link", "add", self.name, "up", "master", "br0", "type", "veth",
+           "peer", "name", "eth0", "address", f"02:00:00:00:00:{self.number:02x}", "netns", str(self.init))
+        self.shell(f"""mount --make-rshared /; hostname {self.name}; mount -t tmpfs -o mode=755 none /run
+            echo {uuid.uuid4()} >/run/boot_id; mount --bind /run/boot_id /proc/sys/kernel/random/boot_id
+            ip link set lo up; ip addr add {self.address}/24 dev eth0; ip link set eth0 up""")
+        self.mounted = list(self.disks.values())[:2 if data_disk else 1]
+        for image, path in zip(self.disks, self.mounted):
+            self.shell(f"mkdir -p {path}; mount -o loop,noinit_itable {image} {path}")
+        self.faults &= {"partition", "block-tunnel", "fill-disk"}  # a reboot does not end these
+
+    def start_daemon(self) -> None:
+        with open(f"{self.data}.log", "ab") as log:
+            self.daemon = subprocess.Popen(self.command(f"{self.build}/kithd", "--data", str(self.data), "--name", self.name, "--bind",
+                                                        self.address, "--token", str(self.token)),
+                                           stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+
+    def stop_daemon(self, number: int = signal.SIGTERM) -> bool:
+        """Returns whether it has exited in time."""
+        daemon, self.daemon = self.daemon, None
+        if daemon is None:
+            return True
+        exit_status, pid = daemon.poll, daemon.pid
+        wait(lambda: exit_status() is not None or children_of(pid), 10)
+        for child in children_of(pid):
+            os.kill(child, number)
+        return bool(wait(lambda: exit_status() is not None, STOP_TIMEOUT_S))
+
+    def power_off(self, sync: bool = False) -> None:
+        """Without `sync`, writes that have not reached the disks are lost."""
+        if not self.init:
+            return
+        self.daemon = None
+        self.faults.add("power-off")
+        sh("ip", "link", "del", self.name)
+        for path in [] if sync else reversed(self.mounted):
+            self.fail_disk(path)
+        os.kill(self.init, signal.SIGKILL)
+        self.init = 0
+        self.namespaces.communicate(timeout=STOP_TIMEOUT_S)
+        if not wait(self.release_disks, 60):
+            raise RuntimeError(f"the disks of {self.name} are still in use")
+
+    def release_disks(self) -> bool:
+        """A process that was killed between losetup and mount leaves the loop device of its pool attached."""
+        loops = json.loads(sh("losetup", "--json", "--output", "NAME,MAJ:MIN,BACK-MAJ:MIN,BACK-FILE") or "{}").get("loopdevices", [])
+        own = {loop["maj:min"].strip() for loop in loops if f"{self.data.parent.name}/{self.name}." in (loop["back-file"] or "")}
+        for loop in loops:
+            if (loop["back-maj:min"] or "").strip() in own:
+                subprocess.run(["losetup", "--detach", loop["name"]], capture_output=True, check=False)
+        return not own
+
+    def own_disk(self, path: Path) -> str:
+        """The caller's path to that disk. An unmounted path would lead to the file system of the machine that runs the test."""
+        if f" {path} " not in Path(f"/proc/{self.init}/mounts").read_text():
+            raise RuntimeError(f"{path} is not mounted on {self.name}")
+        return f"/proc/{self.init}/root{path}"
+
+    def fail_disk(self, path: Path) -> None:
+        """The file system returns EIO until the next boot."""
+        with contextlib.suppress(OSError):  # it has failed already
+            disk = os.open(self.own_disk(path), os.O_RDONLY)
+            try:
+                fcntl.ioctl(disk, FS_IOC_SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))
+            finally:
+                os.close(disk)
+
+    def fill_disks(self) -> None:
+        for path in map(self.own_disk, self.mounted):
+            with open(f"{path}/filler", "ab") as filler:
+                for size in (1 << 28, 1 << 20, 1 << 12):
+                    with contextlib.suppress(OSError):
+                        for _ in range(1024):
+                            os.posix_fallocate(filler.fileno(), os.fstat(filler.fileno()).st_size, size)
+
+    def free_disks(self) -> None:
+        for path in map(self.own_disk, self.mounted):
+            Path(path, "filler").unlink(missing_ok=True)
+
+    def snapshot_disks(self) -> None:
+        """As a provider takes a snapshot of a running virtual machine."""
+        with contextlib.ExitStack() as frozen:
+            for path in map(self.own_disk, reversed(self.mounted)):
+                sh("fsfreeze", "--freeze", path)
+                frozen.callback(sh, "fsfreeze", "--unfreeze", path)
+            for image in self.disks:
+                sh("cp", "--sparse=always", str(image), str(image.with_suffix(".saved.img")))
+
+    def revert_disks(self) -> None:
+        for image in self.disks:
+            image.with_suffix(".saved.img").rename(image)
+
+
+def apply_network_faults(servers: list[Server]) -> None:
+    """The switch drops packets between servers. Visitors still reach all of them."""
+    matches = {"partition": "", "block-tunnel": f"udp dport {TUNNEL_PORT}"}
+    rules = "".join(f"{side} {server.name} {matches[fault]} drop; " for server in servers for fault in server.faults & set(matches)
+                    for side in ("iifname", "oifname"))
+    sh("nft", "add table bridge faults; delete table bridge faults; "
+              f"table bridge faults {{ chain forward {{ type filter hook forward priority 0; {rules}}}; }}")

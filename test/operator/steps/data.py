@@ -1,0 +1,86 @@
+"""Steps that save, restore and clone data."""
+import re
+from dataclasses import replace
+
+from convergence import await_service
+from deploying import push_and_deploy
+from project import STACK, Checkout
+from steps.kinds import step
+from watchers import post, write_numbers
+from world import STORES, NotApplicable, World, now, require
+
+ORDERS = f"{STACK}_orders"
+CLONE_PORT = 9080
+
+
+def replace_data(world: World, store: str, saved: float, command: str, *words: str, may_fail: bool = False) -> None:
+    """A restore discards the writes since its source was saved, and no others."""
+    ledger = world.ledgers[store]
+    await_service(world, 5)
+    newest = max(ledger.acknowledged, default=0) if not world.recovering and not world.failing else 0
+    world.excuse_loss(STORES[store], saved)
+    outcome = world.kith(command, *words, may_fail=may_fail)
+    world.expect_effect(command.replace(" ", "-"), outcome, lambda: "the newer writes are still there" * (newest in ledger.acknowledged), 60)
+
+
+@step("data", needs=("copies automatic",))
+def snapshot(world: World) -> None:
+    require(world.project.copies != "off" and world.in_effect)
+    requested = now()
+    outcome = world.kith("volume snapshot", ORDERS)
+    if outcome.ok:
+        world.snapshot = (re.findall(r"\b[0-9A-Z]{26}\b", outcome.output)[0], requested)
+
+
+@step("data", needs=("copies automatic", "snapshot"), changes_stack=True)
+def restore_snapshot(world: World) -> None:
+    if not world.snapshot or world.project.copies == "off":
+        raise NotApplicable()
+    identifier, taken = world.snapshot
+    # A snapshot stays on the host that took it.
+    usable = any(row["id"] == identifier and row["state"] == "ready" for row in world.query("volume", "snapshots", ORDERS) or [])
+    replace_data(world, "orders", taken, "volume restore", ORDERS, identifier, may_fail=not usable)
+
+
+@step("data", tuple(STORES), needs=("backups on",), changes_stack=True)
+def restore_backup(world: World, store: str) -> None:
+    """Restores the last backup that the operator has asked for, or makes one first."""
+    service = world.project.service(STORES[store])
+    require(world.project.backups and world.in_effect)
+    if service not in world.backed_up:
+        backup(world, store)
+    require(service in world.backed_up)
+    replace_data(world, store, world.backed_up[service], "restore", "-p", STACK, service)
+
+
+@step("data", tuple(STORES), needs=("backups on",))
+def backup(world: World, store: str) -> None:
+    require(world.project.backups and world.project.protects(STORES[store]) and world.in_effect)
+    service, requested = world.project.service(STORES[store]), now()
+    # Without --force, Kith refuses to save data that the operator has emptied since the last backup.
+    if world.kith("backups run", "-p", STACK, service, *["--force"] * world.emptied).ok:
+        world.backed_up[service] = requested
+
+
+@step("data", needs=("copies automatic",), changes_stack=True, may_overlap=False)
+def clone(world: World) -> None:
+    """Clones the stack, writes to the clone, and removes it."""
+    require(world.project.copies != "off" and not world.recovering and world.in_effect)
+    name = f"staging{next(world.numbers)}"
+    checkout = Checkout(world.directory / name, name, world.checkout.debian_images, world.checkout.backups)
+    project = replace(world.project, port=CLONE_PORT, ingress=False, backups=False, uploads="none")
+    expected = set(world.ledgers["orders"].acknowledged)
+
+    def missing() -> str:
+        number = next(write_numbers)
+        try:
+            lacking = expected - set(post(world.entry().address, CLONE_PORT, f"/orders/{number}"))
+            shared = number in post(world.entry().address, world.project.port, f"/orders/{next(write_numbers)}")
+        except OSError as error:
+            return str(error)
+        return "a write to the clone has reached its source" if shared else f"the clone lacks {len(lacking)} orders" * bool(lacking)
+
+    world.expect_effect("clone", push_and_deploy(world, checkout, project, "--clone-from", STACK), missing)
+    world.kith("down", name, "--volumes")
+    for image in checkout.write(project):
+        world.kith("push", "--untag", image, "-p", name)

@@ -1,0 +1,94 @@
+"""Steps that edit the project and deploy it."""
+from dataclasses import replace
+from typing import Any
+
+from deploying import deploy, deploy_bad_release
+from project import UPLOADS_MOUNTS
+from steps.kinds import step
+from world import World, require
+
+
+def edit(world: World, **changes: Any) -> None:
+    deploy(world, replace(world.project, **changes))
+
+
+@step("code", changes_stack=True)
+def code(world: World) -> None:
+    edit(world, release=next(world.numbers))
+
+
+@step("code", changes_stack=True)
+def variable(world: World) -> None:
+    edit(world, greeting=f'grüß "dich" $HOME #{next(world.numbers)}')
+
+
+@step("code", changes_stack=True)
+def settings(world: World) -> None:
+    edit(world, settings=f"theme = {next(world.numbers)}")
+
+
+@step("shape", ("1", "3", "4"), changes_stack=True)
+def replicas(world: World, count: str) -> None:
+    edit(world, replicas=int(count))
+
+
+@step("shape", tuple(UPLOADS_MOUNTS), changes_stack=True)
+def mount(world: World, kind: str) -> None:
+    edit(world, uploads=kind)
+
+
+@step("shape", changes_stack=True)
+def port(world: World) -> None:
+    edit(world, port=8080 + next(world.numbers))
+
+
+@step("shape", ("on", "on", "off"), changes_stack=True)
+def ingress(world: World, state: str) -> None:
+    edit(world, ingress=state == "on")
+
+
+@step("services", changes_stack=True)
+def add_service(world: World) -> None:
+    edit(world, cache=True)
+
+
+@step("services", needs=("add-service",), changes_stack=True)
+def remove_service(world: World) -> None:
+    require(world.project.cache)
+    edit(world, cache=False)
+
+
+@step("services", ("db", "web"), changes_stack=True)
+def rename(world: World, role: str) -> None:
+    edit(world, **{role: {"db": "store", "store": "db", "web": "site", "site": "web"}[world.project.service(role)]})
+
+
+@step("releases", ("good", "slow", "failing", "good alone", "slow alone", "failing alone"), changes_stack=True)
+def migration(world: World, kind: str, alone: str = "") -> None:
+    """With `alone`, the code of the other services stays as it is."""
+    number = next(world.numbers)
+    project = replace(world.project, migration=f"{kind}-{number}", release=world.project.release if alone else number)
+    if kind == "failing":
+        deploy_bad_release(world, project)
+    else:
+        deploy(world, project)
+
+
+@step("releases", changes_stack=True)
+def crashing_release(world: World) -> None:
+    deploy_bad_release(world, replace(world.project, release=next(world.numbers), crashes=True))
+
+
+@step("releases", ("0.1", "0.5", "2"), changes_stack=True)
+def killed_deploy(world: World, seconds: str) -> None:
+    deploy(world, replace(world.project, release=next(world.numbers)), kill_after_s=float(seconds))
+
+
+@step("protection", ("automatic", "automatic", "manual", "off"), changes_stack=True)
+def copies(world: World, failover: str) -> None:
+    edit(world, copies=failover)
+
+
+@step("protection", ("on", "on", "off"), changes_stack=True)
+def backups(world: World, state: str) -> None:
+    edit(world, backups=state == "on")

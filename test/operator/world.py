@@ -1,0 +1,178 @@
+"""The state of one run: the servers, what the operator has asked for, and what was observed from outside."""
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import itertools
+import json
+import os
+import re
+import signal
+import subprocess
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from lab import TIMED_OUT, wait
+from ledger import Ledger
+from processes import Container, ProcessTable
+from project import STACK, Checkout, Project
+from servers import Server
+from violations import Violation
+
+now = time.time  # comparable with the times that Kith reports
+STORES = {"orders": "db", "notes": "worker"}  # and the role that keeps each
+TIMEOUT_S = 60  # given to each command
+OVERRUN_S = 45
+SILENCE_S = 30
+REASON = re.compile(r"\b(h\d+|db|store|web|site|worker|migrate|cache|majority|voters|shop_[\w.]+)\b")
+
+
+class NotApplicable(Exception):
+    """The step makes no sense in the present state. Any list of steps can therefore run, which shrinking relies on."""
+
+
+class Broken(Exception):
+    """After the violation that was just recorded, further steps would only repeat it."""
+
+
+def require(condition: object) -> None:
+    if not condition:
+        raise NotApplicable()
+
+
+@dataclasses.dataclass
+class Outcome:
+    status: int
+    output: str
+    undisturbed: bool  # no fault and no other step overlapped with the command
+
+    @property
+    def ok(self) -> bool:
+        return self.status == 0
+
+
+class World:
+    def __init__(self, directory: Path, build: str, project: Project, checkout: Checkout) -> None:
+        self.directory, self.build, self.checkout = directory, build, checkout
+        self.started = now()
+        self.numbers = itertools.count(2)
+        self.environment = {"PATH": os.environ["PATH"], "HOME": str(directory), "KITH_DIR": str(directory / "keys")}
+        self.servers: list[Server] = []
+        self.after_deploy: Callable[[], None] = lambda: None
+
+        # What the operator has asked for.
+        self.project = project  # the last files that should work
+        self.previous: Project | None = None  # what the last change replaced, if that change was a successful deploy
+        self.command_id = ""  # of that deploy
+        self.in_effect = False  # Kith has confirmed `project`, and nothing has changed since
+        self.should_serve = False
+        self.ports = {project.port}  # a deploy of unknown outcome adds one
+        self.drained: set[str] = set()  # servers whose undrain has to be repeated
+        self.snapshot: tuple[str, float] | None = None  # its id, and when it was requested
+        self.backed_up: dict[str, float] = {}  # by service
+        self.emptied = False  # a command has replaced a store with an empty one
+
+        # What has happened.
+        self.steps_begun = 0
+        self.disturbances = 0
+        self.recovering = False  # from the first fault until the cluster has converged again
+        self.recent: list[str] = []  # the steps since it last converged
+        self.converged = now()
+        self.processes = ProcessTable(self.servers)
+        self.ledgers = {store: Ledger() for store in STORES}
+        self.served: dict[tuple[str, str], float] = {}  # by server and store: when the last successful request was sent
+        self.failing: dict[tuple[str, str], tuple[float, str]] = {}  # since when, and the last error
+        self.violations: list[Violation] = []
+
+    def log(self, text: str) -> None:
+        print(f"[{now() - self.started:6.1f}] " + text.strip().replace("\n", "\n         "), flush=True)
+
+    def violate(self, check: str, subject: str, detail: str, *facts: str) -> None:
+        circumstances = {f"notes={self.project.notes}", f"copies={self.project.copies}", *facts,
+                         "migrate=" + ("yes" if self.project.migration else "no"),
+                         *(f"after={step}" for step in self.recent), *(f"fault={f}" for s in self.servers for f in list(s.faults))}
+        violation = Violation(check, subject, sorted(circumstances), detail.strip() or "no output", self.steps_begun)
+        if check != "harness" and all(server.build != self.build for server in self.servers):
+            self.log(f"a fault of the release before the upgrade: {violation}")
+            return
+        self.log(f"VIOLATION {violation}")
+        self.violations.append(violation)
+
+    def running(self, role: str = "", stack: str = STACK) -> list[Container]:
+        return [c for c in self.processes.scan() if c.server and c.variables["APP_STACK"] == stack and role in ("", c.role)]
+
+    def last_server_of(self, role: str) -> Server | None:
+        return next((c.server for c in reversed(list(self.processes.seen.values()))
+                     if c.server and c.role == role and c.variables["APP_STACK"] == STACK), None)
+
+    def choose_server(self, where: str) -> Server:
+        """Steps name a server by what it runs, because placement differs between runs. `other` does not have the database."""
+        if where == "standby":
+            names = [copy["host"] for volume in self.query("volumes") or [] for copy in volume.get("copies", [])]
+            return next((server for server in self.servers if server.name in names), None) or self.choose_server("other")
+        if (server := self.last_server_of(where)) and server in self.servers:
+            return server
+        return next(server for server in reversed(self.servers) if server is not self.last_server_of("db"))
+
+    def entry(self) -> Server:
+        """The server that the operator logs in to."""
+        usable = [server for server in self.servers if server.daemon and server.daemon.poll() is None]
+        require(usable)
+        return min(usable, key=lambda server: len(server.faults))
+
+    def disturb(self) -> None:
+        """Marks the start of a fault or of an overlap, after which commands may fail until the cluster has converged."""
+        self.recovering = True
+        self.disturbances += 1
+
+    def execute(self, words: list[str], via: Server | None, kill_after_s: float, stderr: int = subprocess.STDOUT) -> tuple[int, str]:
+        server = via or self.entry()
+        with subprocess.Popen(server.command(f"{server.build}/kith", "-a", f"{server.data}/kithd.sock", *words), env=self.environment,
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr, text=True, errors="replace",
+                              start_new_session=True) as process:
+            try:
+                output = process.communicate(timeout=kill_after_s)[0]
+                return process.returncode, output
+            except subprocess.TimeoutExpired:
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(process.pid, signal.SIGKILL)
+                return TIMED_OUT, process.communicate()[0]
+
+    def query(self, *words: str, via: Server | None = None) -> Any:
+        """The JSON that a command prints; None if it prints none."""
+        try:
+            return json.loads(self.execute(["-o", "json", *words], via, TIMEOUT_S, subprocess.DEVNULL)[1])
+        except (ValueError, NotApplicable):
+            return None
+
+    def kith(self, command: str, *words: str, via: Server | None = None, kill_after_s: float = 0, may_fail: bool = False) -> Outcome:
+        """Runs a command. It has to end, to explain a long wait, and to succeed unless something disturbs it."""
+        began, calm, disturbances = now(), not self.recovering, self.disturbances
+        timeout_s = TIMEOUT_S * (3 if self.project.postgres else 1)
+        status, output = self.execute([*command.split(), "--timeout", f"{timeout_s}s", *words], via, kill_after_s or timeout_s + OVERRUN_S)
+        outcome = Outcome(status, output, calm and disturbances == self.disturbances)
+        self.log(f"$ kith {command} {' '.join(words)}: status {status} after {now() - began:.1f} s\n{output}")
+        subject = command.replace(" ", "-")
+        if outcome.ok or kill_after_s:
+            return outcome
+        if status == TIMED_OUT:
+            self.violate("stuck", subject, f"it ignores its timeout: {output[-600:]}")
+        elif status > 0 and now() - began > SILENCE_S and not set(REASON.findall(output)) - set(words):
+            self.violate("stuck", subject, f"it waited without naming a reason: {output}")
+        elif outcome.undisturbed and not may_fail:
+            self.violate("failed", subject, "\n".join(output.splitlines()[-6:]))
+        return outcome
+
+    def expect_effect(self, command: str, outcome: Outcome, missing: Callable[[], str], within_s: float = 10) -> None:
+        """Exit status 0 means that the effect is there. `within_s` lets the containers that were replaced finish stopping."""
+        disturbances = self.disturbances
+        if outcome.ok and outcome.undisturbed and not wait(lambda: not missing(), within_s):
+            if (text := missing()) and disturbances == self.disturbances:
+                self.violate("no-effect", command, text)
+
+    def excuse_loss(self, role: str = "", written_since: float = 0) -> None:
+        for store, keeper in STORES.items():
+            if role in ("", keeper):
+                self.ledgers[store].excuse(written_since, now())
