@@ -196,6 +196,7 @@ struct rendering { /* HAProxy's configuration and the files that it names */
 
 static void render_config(struct mesh_actor *a, struct rendering *r)
 {
+    (void)proxy_make_dir(a->proxy); /* on failure, proxy_load() fails too and is retried */
     struct haproxy_setup setup = {
         .socket_number = proxy_next_socket(a->proxy),
         .user = geteuid() == 0 ? a->config->user : NULL,

@@ -64,7 +64,8 @@ struct proxy {
     kith_time retry_us;       /* earliest time for the next load */
     kith_time started_us;
     kith_time backoff_us; /* delay after the next exit; reset by PROXY_STABLE_US of uptime */
-    int requests_fd;      /* see request_socket.h; -1: there is none */
+    bool has_dir;
+    int requests_fd; /* see request_socket.h; -1: there is none */
     struct request_senders workers;
     struct pollset_item requests;
     char *problem;
@@ -115,7 +116,6 @@ static void adopt_running(struct proxy *p, struct procs *procs)
 static void open_request_log(struct proxy *p)
 {
     char path[RUNDIR_PATH_MAX];
-    p->requests_fd = -1;
     if (rundir_path(path, p->dir, REQUEST_SOCKET, NULL))
         p->requests_fd = request_socket_open(path);
     if (p->requests_fd < 0) {
@@ -126,6 +126,16 @@ static void open_request_log(struct proxy *p)
     p->log = mem_str(path);
     pollset_add_fd(p->config->set, &p->requests, p->requests_fd, /* on_ready= */ NULL,
                    /* arg= */ NULL);
+}
+
+bool proxy_make_dir(struct proxy *p)
+{
+    if (!p->has_dir && rundir_make(p->dir, 0711)) {
+        p->has_dir = true;
+        chmod(p->dir, 0711);
+        open_request_log(p);
+    }
+    return p->has_dir;
 }
 
 const char *proxy_log_path(const struct proxy *p)
@@ -139,10 +149,9 @@ struct proxy *proxy_new(const struct proxy_config *c)
     char path[RUNDIR_PATH_MAX];
     p->config = c;
     p->dir = mem_str(rundir_path(path, c->data, "mesh", NULL) ? path : c->data);
-    if (!rundir_make(p->dir, 0711))
+    p->requests_fd = -1;
+    if (!proxy_make_dir(p))
         log_line(LOG_ERROR_, "mesh: cannot create %s: %s", p->dir, strerror(errno));
-    chmod(p->dir, 0711);
-    open_request_log(p);
     struct procs_config config = {
         .data = p->dir, .kith_run = c->kith_run, .open_files = c->open_files};
     struct procs *procs = procs_new(&config);
