@@ -344,7 +344,7 @@ static const struct compose_key service[] = {
     {KEY("stdin_open", BOOL)},
     {KEY("stop_grace_period", DURATION), .keep_zero = true},
     {KEY("stop_signal", TEXT)},
-    {KEY("storage_opt", LABELS), REFUSED("Kith does not limit the writable layer")},
+    {KEY("storage_opt", LABELS), REFUSED("limit the writable layer with resources.limits.disk under x-kith")},
     {KEY("sysctls", LABELS)},
     {KEY("tmpfs", TEXTS)},
     {KEY("tty", BOOL)},
