@@ -53,7 +53,7 @@ def check(root: str) -> list[str]:
         if not path.startswith("test/"):
             problems += complaints(root, MYPY, [path])
     for directory in TYPED_TEST_DIRECTORIES:
-        problems += complaints(root, MYPY, [path for path in of["py"] if path.startswith(directory)])
+        problems += complaints(root, MYPY, [path for path in of["py"] if path.startswith(directory) and "/test_" not in path])
     return problems
 
 

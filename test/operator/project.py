@@ -14,7 +14,8 @@ from copy_lab import host_image, sh
 STACK, DOMAIN = "shop", "shop.example"
 APP_IMAGE, STAND_IN_IMAGE = "shop-app:latest", "shop-records:latest"
 NOTES_MOUNTS = {"volume": "notes:/state", "anonymous": "/state", "directory": "./state:/state", "file": "./notes.db:/state/notes.db"}
-UPLOADS_MOUNTS = {"none": [], "volume": ["uploads:/uploads"], "shared": ["orders:/uploads:ro"], "content": ["./assets:/uploads:ro"]}
+UPLOADS_MOUNTS: dict[str, list[str]] = {"none": [], "volume": ["uploads:/uploads"],
+                                        "shared": ["orders:/uploads:ro"], "content": ["./assets:/uploads:ro"]}
 LISTENS = {"test": ["CMD", "bash", "-c", "</dev/tcp/127.0.0.1/8000"], "interval": "5s", "start_period": "1m"}
 
 
@@ -102,7 +103,7 @@ class Checkout:
             roles["migrate"] = {**self.container(project, "migrate", [], APP_MIGRATION=project.migration), "restart": "no",
                                 "healthcheck": {"disable": True}, "depends_on": after}
             after = {**after, "migrate": {"condition": "service_completed_successfully"}}
-        for role, mounts in (("web", UPLOADS_MOUNTS[project.uploads]), ("worker", [NOTES_MOUNTS[project.notes]])):
+        for role, mounts in {"web": UPLOADS_MOUNTS[project.uploads], "worker": [NOTES_MOUNTS[project.notes]]}.items():
             roles[role] = {**self.container(project, role, ["./app.conf:/etc/app.conf:ro", *mounts], APP_GREETING="${GREETING}"),
                            "depends_on": after}
         roles["web"].update({"ports": [f"{project.port}:8000"], "deploy": {"replicas": project.replicas},

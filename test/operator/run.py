@@ -106,7 +106,8 @@ class Runner:
         began, result = time.monotonic(), self.run(name, sequence)
         known = sorted(set(map(known_as, result.violations)) - {""})
         print(f"{'FAILED' if result.unknown() else 'ok'}: {name}: {len(result.executed)} steps and {result.writes} writes in "
-              f"{time.monotonic() - began:.0f} s" + f"; known: {' '.join(known)}" * bool(known), *result.unknown(), sep="\n    ", flush=True)
+              f"{time.monotonic() - began:.0f} s" + f"; known: {' '.join(known)}" * bool(known), *result.unknown(),
+              sep="\n    ", flush=True)
         if result.unknown():
             self.shrink(name, sequence, result.unknown()[0], shrink_minutes)
         return result

@@ -111,7 +111,7 @@ class World:
         """Steps name a server by what it runs, because placement differs between runs. `other` does not have the database."""
         if where == "standby":
             names = [copy["host"] for volume in self.query("volumes") or [] for copy in volume.get("copies", [])]
-            return next((server for server in self.servers if server.name in names), None) or self.choose_server("other")
+            return next((server for server in self.servers if server.name in names), self.choose_server("other"))
         if (server := self.last_server_of(where)) and server in self.servers:
             return server
         return next(server for server in reversed(self.servers) if server is not self.last_server_of("db"))

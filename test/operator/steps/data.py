@@ -20,7 +20,7 @@ def replace_data(world: World, store: str, saved: float, command: str, *words: s
     newest = max(ledger.acknowledged, default=0) if not world.recovering and not world.failing else 0
     world.excuse_loss(STORES[store], saved)
     outcome = world.kith(command, *words, may_fail=may_fail)
-    world.expect_effect(command.replace(" ", "-"), outcome, lambda: "the newer writes are still there" * (newest in ledger.acknowledged), 60)
+    world.expect_effect(command.replace(" ", "-"), outcome, lambda: "newer writes are still there" * (newest in ledger.acknowledged), 60)
 
 
 @step("data", needs=("copies automatic",))
