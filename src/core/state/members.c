@@ -369,12 +369,11 @@ static bool is_dead(const struct member *m)
 
 /* ---- changes ---- */
 
-/* Recomputes the node's state from its member row and verdict. */
-static void update_member_state(struct members *m, struct node *n, kith_time wall_us)
+/* Recomputes the node's state from its member row and verdict. `was_dead` is is_dead() before they changed. */
+static void update_member_state(struct members *m, struct node *n, bool was_dead, kith_time wall_us)
 {
     struct member *member = &n->member;
     enum member_state before = member->state;
-    bool was_dead = is_dead(member);
     const struct accusation *a = find_accusation(m, n);
 
     member->state = derive_state(member, a);
@@ -402,7 +401,7 @@ bool members_expire(struct members *m, kith_time wall_us, struct member *ret_bef
             m->due_us = kith_time_min(m->due_us, grace_until_us);
         else if (a)
             a->grace_until_us = 0;
-        update_member_state(m, n, wall_us);
+        update_member_state(m, n, is_dead(ret_before), wall_us);
         if (n->member.restarting != ret_before->restarting ||
             n->member.state != ret_before->state) {
             m->due_us = wall_us; /* more members may be due */
@@ -477,7 +476,7 @@ bool members_apply_row(struct members *m, const struct row *row, kith_time wall_
     } else {
         apply_verdict(m, n, row, wall_us);
     }
-    update_member_state(m, n, wall_us);
+    update_member_state(m, n, is_dead(ret_before), wall_us);
     return row->table == TABLE_ID_MEMBER || member->state != ret_before->state ||
            member->forgotten != ret_before->forgotten;
 }

@@ -373,7 +373,9 @@ static void a_verdict_may_come_before_the_member(void **unused)
     assert_int_equal(member_uri(node(&v, 1), ADDR_ROLE_BULK).len, 0);
     says(&v, 1, 2, full_member("ann", false)); /* an old life */
     assert_int_equal(node(&v, 1)->state, MEMBER_STATE_DEAD);
+    assert_int_equal(members_dead_count(v.members), 1);
     says(&v, 1, 4, full_member("ann", false));
+    assert_int_equal(members_dead_count(v.members), 0);
     assert_int_equal(node(&v, 1)->state, MEMBER_STATE_ALIVE);
     view_free(&v);
 }
