@@ -4,6 +4,7 @@
 #include "workload/storage/subprocess.h"
 #include "workload/storage/tree_scan.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -132,6 +133,7 @@ static void make_arguments(const char *argv[ARGS_MAX], struct pool_set *s, const
     }
     argv[n++] = "home:";
     argv[n++] = pool_set_path(s, "incoming/d/");
+    assert(n < ARGS_MAX);
     argv[n] = NULL;
 }
 

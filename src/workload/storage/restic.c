@@ -3,6 +3,7 @@
 #include "formats/view/rfc3339.h"
 #include "workload/runtime/procenv.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <jansson.h>
 #include <sodium.h>
@@ -76,6 +77,7 @@ static void set_env(struct restic *r, const char *password, const struct backup_
 
     r->env = arena_array(&job->mem, ENV_MAX, sizeof(*r->env));
     for (size_t i = 0; i < sizeof(variables) / sizeof(*variables); i++) {
+        assert(n + 1 < ENV_MAX);
         if (variables[i][1])
             r->env[n++] = arena_printf(&job->mem, "%s=%s", variables[i][0], variables[i][1]);
     }

@@ -205,6 +205,10 @@ static void service_free(struct catalog *c, struct service *s)
     sorted_list_deinit(&s->instances);
     sorted_list_remove(&c->services, &by_id, sorted_list_seek(&c->services, &by_id, &s->id));
     ulid_index_remove(&c->by_id, &s->id);
+    assert(!s->known || c->known_n > 0);
+    assert(!s->autoscaled || c->autoscaled_n > 0);
+    assert(!s->backed_up || c->backed_up_n > 0);
+    assert(!s->has_copies || c->with_copies_n > 0);
     c->known_n -= s->known;
     c->autoscaled_n -= s->autoscaled;
     c->backed_up_n -= s->backed_up;

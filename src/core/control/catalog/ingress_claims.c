@@ -4,6 +4,7 @@
 #include "core/wire/ingress_names.h"
 #include "lib/base/mem.h"
 
+#include <assert.h>
 #include <string.h>
 
 /* A wildcard sorts directly before the names that it covers. */
@@ -204,6 +205,7 @@ static void replace_claim(struct catalog *c, struct ingress_claim *old, struct i
     if (old) {
         TREE_REMOVE(route_tree, &c->ingress->routes, old);
         TREE_REMOVE(claimant_tree, &c->ingress->claimants, old);
+        assert(!old->certificate.len || c->ingress->certificates > 0);
         c->ingress->certificates -= old->certificate.len > 0;
         touch_name(c, old->route.name);
         mem_free(old);

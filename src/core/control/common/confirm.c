@@ -11,6 +11,7 @@
 #include "lib/base/mem.h"
 #include "lib/base/tree.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define PART_BYTES       60000u /* A part is closed once its records reach this size. */
@@ -124,6 +125,7 @@ void confirm_add_local_writes(struct confirm_rows *r, const struct turn *t)
 /* Encodes the rows into parts. Returns false if they need more than CONFIRM_PARTS. */
 static bool make_parts(struct confirmation *conf, const struct confirm_rows *rows)
 {
+    assert(conf->parts_n == 0);
     for (uint32_t at = 0; at < rows->records_n;) {
         struct confirm_ask part = {.durable = conf->ack.kind != ACK_KIND_CONVERGED,
                                    .records = rows->records + at};
@@ -166,6 +168,7 @@ static struct confirmer *find_or_add_member(struct confirmation *conf, const str
         conf->members_cap = conf->members_cap ? 2 * conf->members_cap : 16;
         conf->members = mem_grow(conf->members, conf->members_cap, sizeof(*conf->members));
     }
+    assert(conf->members_n < conf->members_cap);
     conf->members[conf->members_n] = (struct confirmer){.node = *node, .sent_us = KITH_NEVER};
     return &conf->members[conf->members_n++];
 }
@@ -289,6 +292,7 @@ static struct incoming client_request(const struct confirmation *conf)
 
 static void remove_confirmation(struct confirms *c, uint32_t index)
 {
+    assert(index < c->count);
     confirm_free(c->items[index]);
     c->items[index] = c->items[--c->count];
 }
@@ -456,6 +460,7 @@ void confirm_respond(struct context *c, struct turn *t, const struct incoming *i
     }
     conf->first_id = all->last_correlation + 1;
     all->last_correlation += CONFIRM_PARTS;
+    assert(all->count < CONFIRMS_MAX);
     all->items[all->count++] = conf;
     c->dirty = true;
 }

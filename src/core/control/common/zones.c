@@ -2,6 +2,8 @@
 
 #include "lib/base/mem.h"
 
+#include <assert.h>
+
 static void free_zone(struct zone *zone)
 {
     tz_free(zone->tz);
@@ -30,6 +32,7 @@ static struct zone *add_zone(struct zones *z, struct bytes name)
         free_zone(&z->items[0]);
         z->items[0] = z->items[--z->count];
     }
+    assert(z->count < ZONES_MAX);
     z->items = mem_grow(z->items, z->count + 1, sizeof(*z->items));
     z->items[z->count] = (struct zone){.name = bytes_of(mem_copy(name.data, name.len), name.len)};
     return &z->items[z->count++];

@@ -8,6 +8,8 @@
 #include "core/state/journal.h"
 #include "lib/base/mem.h"
 
+#include <assert.h>
+
 void arrivals_deinit(struct arrivals *a)
 {
     mem_free(a->items);
@@ -324,6 +326,7 @@ static kith_time query_handover(struct context *c, struct turn *t, struct arriva
 
 static void remove_arrival(struct arrivals *all, uint32_t k)
 {
+    assert(k < all->count);
     all->items[k] = all->items[--all->count];
 }
 

@@ -1,5 +1,7 @@
 #include "core/control/host/backoff.h"
 
+#include <assert.h>
+
 /* ---- restarts ---- */
 
 static void forget_old(struct restarts *r, kith_time before_us)
@@ -20,6 +22,7 @@ static void record_exit(struct restarts *r, kith_time now_us)
             r->at_us[i - 1] = r->at_us[i];
         r->count--;
     }
+    assert(r->count < RESTARTS_KEPT);
     r->at_us[r->count++] = now_us;
 }
 

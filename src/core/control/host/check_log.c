@@ -3,6 +3,7 @@
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
 
+#include <assert.h>
 #include <string.h>
 
 /* Entries searched for an equal output, since checks of several roles alternate. */
@@ -23,6 +24,7 @@ struct check_entry {
 
 static void unref_output(struct output *o)
 {
+    assert(!o || o->references > 0);
     if (o && !--o->references)
         mem_free(o);
 }
@@ -38,6 +40,7 @@ void check_log_deinit(struct check_log *l)
 /* 0 is the newest. */
 static const struct check_entry *get_recent_entry(const struct check_log *l, uint32_t back)
 {
+    assert(back < l->count);
     return &l->entries[(l->next + CHECK_LOG_KEPT - 1 - back) % CHECK_LOG_KEPT];
 }
 
@@ -67,6 +70,8 @@ void check_log_add(struct check_log *l, const struct check_record *record)
 
     if (!l->entries)
         l->entries = mem_alloc(CHECK_LOG_KEPT * sizeof(*l->entries));
+    assert(l->next < CHECK_LOG_KEPT);
+    assert(l->count == CHECK_LOG_KEPT || l->next == l->count);
     unref_output(l->entries[l->next].output);
     l->entries[l->next] = (struct check_entry){
         .at_ms = record->at_ms,

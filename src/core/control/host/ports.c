@@ -3,6 +3,8 @@
 #include "lib/base/mem.h"
 #include "lib/base/plant.h"
 
+#include <assert.h>
+
 void ports_init(struct ports *p, uint16_t low, uint16_t high)
 {
     *p = (struct ports){.low = low, .high = high, .next = low};
@@ -24,6 +26,7 @@ static struct port_use *find_use(const struct ports *p, uint16_t port)
 
 static void remove_use(struct ports *p, size_t index)
 {
+    assert(index < p->count);
     p->uses[index] = p->uses[--p->count];
 }
 
@@ -37,6 +40,7 @@ static void forget_avoided(struct ports *p, kith_time now_us)
 
 static void add_use(struct ports *p, struct port_use use)
 {
+    assert(!find_use(p, use.port));
     p->uses = mem_grow(p->uses, p->count + 1, sizeof(*p->uses));
     p->uses[p->count++] = use;
 }
@@ -51,6 +55,7 @@ uint16_t ports_allocate(struct ports *p, const struct ulid *instance, kith_time 
     for (uint32_t tries = 0; tries <= (uint32_t)(p->high - p->low); tries++) {
         uint16_t port = p->next;
 
+        assert(port >= p->low && port <= p->high);
         p->next = port == p->high ? p->low : (uint16_t)(port + 1);
         if (find_use(p, port))
             continue;

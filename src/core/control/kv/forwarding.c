@@ -7,6 +7,8 @@
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
 
+#include <assert.h>
+
 uint64_t forwarding_initial_id(const struct turn *t)
 {
     uint64_t first = 0;
@@ -46,6 +48,7 @@ void forwarding_send(struct key_store *store, struct context *c, struct turn *t,
         fwd->items = mem_alloc(FORWARDINGS_MAX * sizeof(*fwd->items));
         fwd->last_id = forwarding_initial_id(t);
     }
+    assert(fwd->count < FORWARDINGS_MAX);
     fwd->items[fwd->count++] = (struct forwarding){.id = FORWARDING_ID_BASE + ++fwd->last_id,
                                                    .node = *node,
                                                    .kind = kind,

@@ -9,6 +9,7 @@
 #include "core/control/kv/paxos/proposer_decide.h"
 #include "lib/base/mem.h"
 
+#include <assert.h>
 #include <string.h>
 
 void sessions_deinit(struct sessions *s)
@@ -107,6 +108,7 @@ static void restart_ttl(struct key_store *store, struct context *c, struct turn 
             s->own_cap = s->own_cap ? 2 * s->own_cap : 16;
             s->own = mem_grow(s->own, s->own_cap, sizeof(*s->own));
         }
+        assert(s->own_n < s->own_cap);
         timer = &s->own[s->own_n++];
         timer->id = *id;
     }

@@ -7,6 +7,8 @@
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
 
+#include <assert.h>
+
 struct snapshot_wait {
     struct snapshot_wait *next;
     struct snapshot_request request;
@@ -112,6 +114,7 @@ static void add_wait(struct snapshot_requests *all, const struct turn *t, const 
         .volume = v->id,
         .client = waiter_of(in),
         .received_us = t->now_us};
+    assert(all->count < SNAPSHOT_REQUESTS_MAX);
     all->first = wait;
     all->count++;
 }
@@ -266,6 +269,7 @@ static void remove_wait(struct snapshot_requests *all, struct snapshot_wait **at
 {
     struct snapshot_wait *wait = *at;
 
+    assert(all->count > 0);
     *at = wait->next;
     all->count--;
     mem_free(wait);

@@ -10,6 +10,7 @@
 #include "lib/base/mem.h"
 #include "lib/base/volume_names.h"
 
+#include <assert.h>
 #include <stdarg.h>
 #include <string.h>
 
@@ -363,6 +364,7 @@ static void remove_request(struct volume_requests *all, struct volume_request **
 {
     struct volume_request *r = *at;
 
+    assert(all->count > 0);
     *at = r->next;
     all->count--;
     buf_deinit(&r->text);
@@ -457,6 +459,7 @@ void volume_requests_receive(struct volume_requests *all, const struct context *
 
     while (*at)
         at = &(*at)->next;
+    assert(all->count <= VOLUME_REQUESTS_MAX);
     *at = r;
     all->count++;
     r->client = waiter_of(in);
