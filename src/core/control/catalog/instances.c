@@ -248,9 +248,6 @@ static size_t find_offset(struct bytes value, const void *what, size_t len)
     return at + len <= value.len ? at : value.len;
 }
 
-/* Enough bytes for the lists of a typical row: a few ports. */
-#define INSTANCE_LIST_BYTES 256
-
 struct instance *instance_new(const struct row *row, struct ulid *ret_service)
 {
     struct arena mem = {0};

@@ -424,8 +424,6 @@ kith_time lifecycle_deadline(const struct local *i)
 
 /* ---- waiting for an image ---- */
 
-#define SIGNAL_KILL 9
-
 void fetching_cancel(struct turn *t, struct local *i)
 {
     if (i->fetching != FETCHING)
