@@ -479,6 +479,8 @@ void service_write(struct buf *out, const struct service_spec *s)
     write_check(out, "liveness", s->liveness, service_defaults.check);
     write_resources(out, s);
     place_keys_write(out, s);
+    if (s->partition == PARTITION_QUORUM || s->partition == PARTITION_OWNER)
+        buf_printf(out, "partition: %s\n", s->partition == PARTITION_QUORUM ? "quorum" : "owner");
     write_restart(out, &s->restart);
     write_stop(out, &s->stop);
     write_exits(out, s);

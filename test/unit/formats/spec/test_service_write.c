@@ -354,11 +354,27 @@ static void test_only_specified_keys_are_written(void **state)
     reading_end(&r);
 }
 
+static void test_partition_is_written(void **state)
+{
+    (void)state;
+    struct service_file file;
+    struct reading r;
+    struct buf text = {0};
+
+    reading_begin(&r, "service: a\nrun: {exec: [prog]}\npartition: quorum\n");
+    assert_int_equal(service_file_read(&file, r.text, &r.mem, &r.errors), 0);
+    service_write(&text, &file.specs[0]);
+    assert_non_null(strstr(buf_cstr(&text), "\npartition: quorum\n"));
+    buf_deinit(&text);
+    reading_end(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_services_round_trip),
         cmocka_unit_test(test_only_specified_keys_are_written),
+        cmocka_unit_test(test_partition_is_written),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
