@@ -232,12 +232,12 @@ static bool handle_push(struct resp *r, int64_t parts)
     struct resp_value v;
     bool pushed, keys = false;
 
-    for (int64_t left = parts; left > 0; left--) {
+    for (int64_t i = 0; i < parts; i++) {
         if (!read_value(r, &v, &pushed))
             return false;
         if (v.kind == RESP_LIST)
-            left += v.number;
-        else if (left == parts)
+            parts += v.number;
+        else if (i == 0)
             keys = v.kind == RESP_BYTES && v.len == 10 && memcmp(v.bytes, "invalidate", 10) == 0;
         else if (keys && v.kind != RESP_ERROR)
             r->changed(r->arg, v.kind == RESP_BYTES ? v.bytes : NULL, v.len);

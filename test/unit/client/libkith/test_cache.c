@@ -137,7 +137,7 @@ static long get(struct kith_cache *c, const char *key, char *out)
     return kith_cache_get(c, key, strlen(key), out, 63);
 }
 
-/* Somebody else changes it. */
+/* Another client changes the value. The invalidation lists an unrelated key first. */
 static void change(struct redis *r, const char *key, const char *value)
 {
     char text[128];
@@ -145,7 +145,8 @@ static void change(struct redis *r, const char *key, const char *value)
     int at = find(r, key);
     strcpy(r->values[at].value, value);
     r->values[at].len = strlen(value);
-    int len = snprintf(text, sizeof(text), ">2\r\n$10\r\ninvalidate\r\n*1\r\n$%zu\r\n%s\r\n",
+    int len = snprintf(text, sizeof(text),
+                       ">2\r\n$10\r\ninvalidate\r\n*2\r\n$5\r\nother\r\n$%zu\r\n%s\r\n",
                        strlen(key), key);
     say(r, text, (size_t)len);
     pthread_mutex_unlock(&r->lock);
