@@ -244,6 +244,21 @@ static void write_name(struct buf *out, struct bytes name, struct bytes tags)
     write_tags(out, tags);
 }
 
+/* `tags` holds consecutive NUL-terminated strings. */
+static bool contains_tag(struct bytes tags, struct bytes tag)
+{
+    size_t from = 0;
+
+    for (size_t i = 0; i < tags.len; i++) {
+        if (tags.data[i] != '\0')
+            continue;
+        if (bytes_equal(bytes_of(tags.data + from, i - from), tag))
+            return true;
+        from = i + 1;
+    }
+    return false;
+}
+
 /* Writes the service's name and the tags of its matching instances, or nothing if none matches. */
 static void write_filtered_service(struct exchange *x, const struct dir_service *s)
 {
@@ -260,15 +275,12 @@ static void write_filtered_service(struct exchange *x, const struct dir_service 
         write_catalog_entry(&scratch, x, &inst, filter);
         matched = matched || scratch.len;
         for (uint32_t i = 0; i < consul_tags_n(&inst) && scratch.len; i++) {
-            struct bytes tag = consul_tag(&inst, i), all = buf_bytes(&tags);
+            struct bytes tag = consul_tag(&inst, i);
 
-            buf_byte(&scratch, '\0');
-            size_t from = scratch.len;
-
-            buf_append(&scratch, tag.data, tag.len);
-            buf_byte(&scratch, '\0');
-            if (!all.len || !memmem(all.data, all.len, scratch.data + from, tag.len + 1))
-                buf_append(&tags, scratch.data + from, tag.len + 1);
+            if (contains_tag(buf_bytes(&tags), tag))
+                continue;
+            buf_append(&tags, tag.data, tag.len);
+            buf_byte(&tags, '\0');
         }
     }
     if (matched)

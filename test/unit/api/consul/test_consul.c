@@ -103,6 +103,22 @@ static void invalid_queries_are_rejected(void **state)
     assert_int_equal(stand_get(&s, "/v1/health/service/api?near=elsewhere"), 400);
 }
 
+static void filter_keeps_a_tag_that_ends_another(void **state)
+{
+    (void)state;
+    const struct bytes tags[] = {bytes_str("dev1"), bytes_str("v1")};
+    struct lookup_endpoint e = stand_endpoint(4, &stand_a, ENDPOINT_HEALTH_PASSING);
+
+    e.registration = bytes_str("web-4");
+    e.own_tags = true;
+    e.tags = tags;
+    e.tags_n = 2;
+    stand_tell(&s, "web", &e, 1);
+    assert_int_equal(stand_get(&s, "/v1/catalog/services?filter=ServiceName==web"), 200);
+    assert_string_equal(stand_text(&s, "web/0"), "dev1");
+    assert_string_equal(stand_text(&s, "web/1"), "v1");
+}
+
 static void the_catalog_lists_services_and_nodes(void **state)
 {
     (void)state;
@@ -778,6 +794,7 @@ int main(void)
         CASE(health_shows_nodes_services_and_checks),
         CASE(query_parameters_select_the_results),
         CASE(invalid_queries_are_rejected),
+        CASE(filter_keeps_a_tag_that_ends_another),
         CASE(the_catalog_lists_services_and_nodes),
         CASE(node_is_shown_with_its_services),
         CASE(agent_endpoints_show_local_state),
