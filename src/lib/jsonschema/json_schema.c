@@ -208,18 +208,20 @@ static bool check_cycles(struct json_schema *s, struct schema_node *node, struct
 }
 
 static struct json_schema *compile_schema(const json_t *schema, enum json_schema_draft draft,
-                                          struct buf *why)
+                                          const struct json_schema *validator, struct buf *why)
 {
     struct json_schema *s = mem_alloc(sizeof(*s));
     bool ok = true;
 
-    *s = (struct json_schema){.root = json_deep_copy(schema), .draft = draft};
+    *s = (struct json_schema){
+        .root = json_deep_copy(schema), .draft = draft, .validator = validator};
     s->last = &s->first;
     if (json_is_object(schema))
         ok = schema_add(s, s->root, "", "", why);
     schema_register_root(s, s->root, "");
     for (struct schema_node *n = s->first; ok && n; n = n->next)
         ok = read_rules(s, n, why);
+    s->validator = NULL;
     for (struct schema_node *n = s->first; ok && n; n = n->next)
         ok = check_cycles(s, n, why);
     if (ok)
@@ -238,12 +240,13 @@ struct json_schema *json_schema_new(const json_t *schema, enum json_schema_draft
         return NULL;
     }
     json_t *text = json_loads(schema_meta_text(draft), 0, NULL);
-    struct json_schema *meta = compile_schema(text, draft, why);
+    struct json_schema *meta = compile_schema(text, draft, /* validator= */ NULL, why);
     bool ok = meta && json_schema_accepts(meta, schema, why);
+    struct json_schema *ret = ok ? compile_schema(schema, draft, meta, why) : NULL;
 
     json_decref(text);
     json_schema_free(meta);
-    return ok ? compile_schema(schema, draft, why) : NULL;
+    return ret;
 }
 
 void json_schema_free(struct json_schema *s)

@@ -195,6 +195,19 @@ static const json_t *follow_segment(const json_t *json, char *key)
     return *end || !*key ? NULL : json_array_get(json, at);
 }
 
+/* Adds a target outside the known subschemas, which the validation of the root did not cover. */
+static bool add_target(struct json_schema *s, const json_t *json, const char *base,
+                       const char *location, struct buf *why)
+{
+    struct buf error = {0};
+    bool valid = !s->validator || json_schema_accepts(s->validator, json, &error);
+
+    if (!valid)
+        buf_printf(why, "#%s%s", location, buf_cstr(&error));
+    buf_deinit(&error);
+    return valid && schema_add(s, json, base, location, why);
+}
+
 /* Follows a JSON pointer. The target may be outside the known subschemas, and then gets a node now. */
 static const json_t *follow_pointer(struct json_schema *s, const struct schema_name *resource,
                                     char *pointer, struct buf *why)
@@ -214,7 +227,7 @@ static const json_t *follow_pointer(struct json_schema *s, const struct schema_n
         key = slash ? slash + 1 : NULL;
     }
     if (json && json_is_object(json) && !schema_node(s, json) &&
-        !schema_add(s, json, base, location, why))
+        !add_target(s, json, base, location, why))
         return NULL;
     return json_is_object(json) || json_is_boolean(json) ? json : NULL;
 }

@@ -56,8 +56,9 @@ TREE_HEAD(regex_tree, schema_regex);
 
 struct json_schema {
     struct arena mem;
-    json_t *root;    /* a copy of the schema */
-    json_t *meta[2]; /* the drafts' meta-schemas, if referenced */
+    json_t *root;                        /* a copy of the schema */
+    json_t *meta[2];                     /* the drafts' meta-schemas, if referenced */
+    const struct json_schema *validator; /* the meta-schema during compilation, or NULL */
     enum json_schema_draft draft;
     bool tracks_evaluated; /* uses unevaluatedItems or unevaluatedProperties */
     size_t nodes_n, dfs_depth;

@@ -172,6 +172,8 @@ static void invalid_schema_is_rejected_with_the_location(void **state)
                    "/properties/a/type: none of the schemas of anyOf allows it");
     expect_refused("{\"properties\": {\"a\": {\"pattern\": \"(\"}}}",
                    "#/properties/a: the pattern \"(\": missing closing parenthesis");
+    expect_refused("{\"$ref\": \"#/x\", \"x\": {\"$ref\": 1}}",
+                   "#/x/$ref: 1 does not fit \"type\": \"string\"");
     expect_refused(
         "{\"items\": {\"$ref\": \"http://example.com/other\"}}",
         "#/items: $ref \"http://example.com/other\" cannot be resolved: nothing is fetched, so it "
