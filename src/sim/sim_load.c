@@ -252,7 +252,8 @@ bool sim_load_forget(struct sim_load *l, const struct ulid *node, kith_time now_
 {
     struct site *to = find_site_seeing_down(l, node);
     struct buf payload = {0};
-    struct forget forget = {.node = bytes_str(ulid_text(node).s)};
+    struct ulid_text node_text = ulid_text(node);
+    struct forget forget = {.node = bytes_str(node_text.s)};
     if (!to)
         return false;
     ulid_next(&l->ulids, &forget.id, site_wall_us(to, now_us), l->w->rng);
