@@ -4,6 +4,7 @@
 #include "core/control/placement/colocation.h"
 #include "core/control/placement/devices.h"
 #include "core/control/placement/placement_history.h"
+#include "core/control/placement/rank_internal.h"
 #include "core/control/services/affinity.h"
 #include "core/state/hash.h"
 #include "lib/base/plant.h"
@@ -320,6 +321,22 @@ void tally_remove(struct tally *t, const struct ulid *node, const struct service
         add_domain_count(t, h, UINT32_MAX); /* wraps to subtract 1 */
     if (t->devices)
         change_devices(t, h, spec, /* reserve= */ false);
+}
+
+void tally_exclude_host(struct tally *t, const struct ulid *node)
+{
+    const struct tally_host *h = tally_find(t, node);
+
+    if (!h)
+        return;
+    t->count--;
+    for (size_t k = (size_t)(h - t->hosts); k < t->count; k++) {
+        t->hosts[k] = t->hosts[k + 1];
+        if (t->devices) {
+            t->devices->left[k] = t->devices->left[k + 1];
+            t->devices->fragmentation[k] = t->devices->fragmentation[k + 1];
+        }
+    }
 }
 
 struct resources tally_allocatable(const struct resources *capacity, const struct resources *claims)

@@ -6,6 +6,7 @@
 #include "core/control/placement/hold.h"
 #include "core/control/placement/place.h"
 #include "core/control/placement/preempt.h"
+#include "core/control/placement/rank_internal.h"
 #include "core/control/services/affinity.h"
 
 #include <stdlib.h>
@@ -28,24 +29,24 @@ struct loss_simulation {
     struct what_if *ret;
 };
 
-static bool is_lost(const struct loss_simulation *sim, const struct ulid *node)
+static bool is_listed(const struct ulid *nodes, uint32_t nodes_n, const struct ulid *node)
 {
-    for (uint32_t k = 0; k < sim->lost_n; k++) {
-        if (ulid_equal(&sim->lost[k], node))
+    for (uint32_t k = 0; k < nodes_n; k++) {
+        if (ulid_equal(&nodes[k], node))
             return true;
     }
     return false;
 }
 
+static bool is_lost(const struct loss_simulation *sim, const struct ulid *node)
+{
+    return is_listed(sim->lost, sim->lost_n, node);
+}
+
 static void exclude_lost_hosts(struct loss_simulation *sim)
 {
-    size_t kept = 0;
-
-    for (size_t k = 0; k < sim->tally.count; k++) {
-        if (!is_lost(sim, &sim->tally.hosts[k].node))
-            sim->tally.hosts[kept++] = sim->tally.hosts[k];
-    }
-    sim->tally.count = kept;
+    for (uint32_t k = 0; k < sim->lost_n; k++)
+        tally_exclude_host(&sim->tally, &sim->lost[k]);
 }
 
 /* Whether the service is bound only by volumes, and those would fail over automatically. */
@@ -241,8 +242,9 @@ void what_if_simulate_loss(struct place *place, struct context *c, const struct 
 
     *ret = (struct what_if){.votes = quorum_of(&c->catalog)};
     for (uint32_t k = 0; k < lost_n; k++)
-        ret->votes.alive -=
-            voters_can_vote(&c->catalog, &lost[k]) && node_is_alive(&c->catalog, &lost[k]);
+        ret->votes.alive -= !is_listed(lost, k, &lost[k]) &&
+                            voters_can_vote(&c->catalog, &lost[k]) &&
+                            node_is_alive(&c->catalog, &lost[k]);
     ret->slots = arena_array(mem, count_slots(&sim), sizeof(*ret->slots));
     const struct decision *all = list_decisions(&sim, &n, mem);
 

@@ -145,6 +145,11 @@ static void test_host_without_an_instance_is_explained(void **state)
 
     ask(w, WIRE_GET_WHAT_IF, &get_what_if_struct, &(struct get_what_if){.lose = lost, .lose_n = 2},
         "no majority would be left, 1 of 3 votes");
+    struct bytes repeated[] = {lost[0], lost[1], lost[0]};
+
+    ask(w, WIRE_GET_WHAT_IF, &get_what_if_struct,
+        &(struct get_what_if){.lose = repeated, .lose_n = 3},
+        "no majority would be left, 1 of 3 votes");
     world_free(w);
 }
 
