@@ -58,7 +58,7 @@ static const struct row *find_data(const struct catalog *c, const struct turn *t
          row = state_next(t->state, row, all)) {
         if (row->key.len != 32 || memcmp(row->key.data + 16, lineage->b, 16) != 0 ||
             data_row_decode(decoded, arena_bytes(mem, row->value), mem, &err) != 0 ||
-            !references_same_service(c, decoded->service, service))
+            !references_is_data_of(c, decoded->service, service))
             continue;
         memcpy(ret_node->b, row->key.data, 16);
         return row;
@@ -110,7 +110,7 @@ uint32_t relocation_drop_all(struct draft *cmd, struct bytes service)
         struct wire_error err;
 
         if (data_row_decode(&decoded, row.value, &cmd->mem, &err) ||
-            !references_same_service(&cmd->control->context.catalog, decoded.service, service))
+            !references_is_data_of(&cmd->control->context.catalog, decoded.service, service))
             continue;
         all = mem_grow(all, n + 1, sizeof(*all));
         memcpy(all[n++].b, row.key.data + sizeof(all->b), sizeof(all->b));

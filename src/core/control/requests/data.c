@@ -61,7 +61,7 @@ static struct data_list list_data(const struct context *c, const struct turn *t,
             struct wire_error err;
 
             if (row.key.len == 32 && !data_row_decode(&reported, row.value, &scratch, &err) &&
-                (!service.len || references_same_service(&c->catalog, reported.service, service))) {
+                (!service.len || references_is_data_of(&c->catalog, reported.service, service))) {
                 if (pass)
                     fill_data_info(c, &row, &reported, &items[ret.data_n], mem);
                 ret.data_n++;

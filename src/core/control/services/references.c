@@ -97,12 +97,17 @@ bool references_same_service(const struct catalog *c, struct bytes a, struct byt
 {
     const struct service *s = c->renamed.count ? catalog_find(c, a) : NULL;
 
-    const struct service *named = catalog_find_current(c, b);
+    return bytes_equal(a, b) || (s && s == catalog_find(c, b));
+}
+
+bool references_is_data_of(const struct catalog *c, struct bytes data_name, struct bytes service)
+{
+    const struct service *named = catalog_find_current(c, service);
     const struct service_spec *spec = named ? service_spec(c, named) : NULL;
 
     if (spec && spec->stack.name.len) /* its data has a separate name */
-        return bytes_equal(a, spec->folder);
-    return bytes_equal(a, b) || (s && s == catalog_find(c, b));
+        return bytes_equal(data_name, spec->folder);
+    return references_same_service(c, data_name, service);
 }
 
 struct bytes references_suggest_name(const struct catalog *c, struct bytes name, struct arena *mem)

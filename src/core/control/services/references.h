@@ -30,9 +30,11 @@ const struct service *references_find_user(const struct catalog *c, struct bytes
 const struct service_spec *references_display_spec(const struct catalog *c, const struct service *s,
                                                    struct arena *mem);
 
-/* Whether the names are equal or belong to the same service. If `b` is a service of a stack, `a` is compared with
- * its data name instead. */
+/* Whether the names are equal or belong to the same service. */
 bool references_same_service(const struct catalog *c, struct bytes a, struct bytes b);
+
+/* Whether the data stored under `data_name` belongs to `service`. A service of a stack has a separate data name. */
+bool references_is_data_of(const struct catalog *c, struct bytes data_name, struct bytes service);
 
 /* Suggests the service name that is closest to a mistyped name. Allocated in `mem`; empty if none is close. */
 struct bytes references_suggest_name(const struct catalog *c, struct bytes name, struct arena *mem);

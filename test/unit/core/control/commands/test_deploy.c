@@ -1,5 +1,6 @@
 #include "core/control/commands/deploy.h"
 
+#include "core/control/services/references.h"
 #include "lib/base/name_syntax.h"
 #include "world.h"
 
@@ -137,9 +138,26 @@ static void names_and_data_stay_with_their_owner(void **state)
     world_free(w);
 }
 
+static void stack_service_matches_its_own_name(void **state)
+{
+    (void)state;
+    struct world *w = world_with_keys(3);
+
+    deploy(w, 0, member(w, "shop", "db"), "hunter2");
+    world_until(w, world_healthy(w, 2, "shop-db") == 1, SOON);
+    const struct catalog *c = &w->nodes[2].control->context.catalog;
+    struct service_spec spec = stored(w, 2, "shop-db");
+
+    assert_true(references_same_service(c, spec.name, spec.name));
+    assert_true(references_is_data_of(c, spec.folder, spec.name));
+    assert_false(references_is_data_of(c, spec.name, spec.name));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(stack_service_matches_its_own_name),
         cmocka_unit_test(no_row_has_the_password_and_every_host_opens_it),
         cmocka_unit_test(a_bundle_opens_only_in_its_stack),
         cmocka_unit_test(both_sides_of_a_partition_may_create_the_stack),
