@@ -22,7 +22,7 @@ struct pending_query {
     size_t query_len, question_end;                /* excluding the prefix */
     uint8_t id[2];                                 /* the original query id */
     int fd;
-    size_t first_server; /* index of the first server tried */
+    size_t first_server; /* the first server tried, modulo the number of servers */
     unsigned tries;
     kith_time deadline_us;
     struct buf in;           /* the response; for TCP with its length prefix until it is complete */

@@ -34,8 +34,8 @@ unsigned cache_slot_of(struct bytes target);
 /* Returns NULL on a miss. The entry is borrowed until the next put. */
 const struct cache_entry *cache_find(const struct cache *c, struct bytes target, uint64_t index);
 
-/* Copies the body into its slot, replacing the previous entry. Ignores a body above CACHE_BYTES_MAX. `type` must be
- * static. */
+/* Copies the body into the target's slot, replacing the previous entry. Empties the cache first if the total would
+ * exceed CACHE_BYTES_MAX, and ignores a body above that. `type` must be static. */
 void cache_put(struct cache *c, struct bytes target, uint64_t index, const char *type,
                struct bytes body);
 

@@ -24,8 +24,8 @@ typedef void route_handler(struct exchange *x);
  * The kind of access. It is independent of the method, because older Consul clients send some changes by GET.
  *
  * ROUTE_SECRETS reads data that is not for every local user, such as the output of programs (AUTHORITY_LOGS) and
- * their environment. ROUTE_OPEN reveals nothing about the cluster, and is available to everyone, even during
- * startup: static pages and sign-in.
+ * their environment. ROUTE_OPEN reveals only this host's name and version, and how to sign in, and is available to
+ * everyone, even during startup: static pages and sign-in.
  */
 enum route_effect { ROUTE_READS, ROUTE_SECRETS, ROUTE_CHANGES, ROUTE_OPEN };
 

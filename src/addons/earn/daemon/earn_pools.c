@@ -122,7 +122,8 @@ static bool set_pool_size(struct api *a, const struct pool_step *step, int64_t v
 
 bool pool_roll_back(struct api *a, const struct pool_step *step, const char *cause)
 {
-    /* If the rollback is refused, then either the step was refused too, or the service has been replaced since. */
+    /* After 404 or 409 there is nothing to undo: the step was refused too, or the service has been removed or
+     * replaced. After 403, that holds only if it still has its old size. */
     struct pool_service current;
 
     if (set_pool_size(a, step, step->from, cause) || a->fetch.status == 404 ||

@@ -367,7 +367,8 @@ static bool respond_if_repeated(struct draft *cmd)
     return true;
 }
 
-/* A host that cannot write replicated rows fails the request, so that the client tries another host. */
+/* A host that cannot write replicated rows fails the request as not ready. The client may retry, here or on another
+ * host. */
 static bool can_write(struct context *c, struct turn *t, const struct incoming *in)
 {
     if (c->halting)

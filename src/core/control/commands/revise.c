@@ -198,7 +198,8 @@ bool revise_roll_back(struct draft *cmd, const struct service *s, const struct u
     }
     struct service_spec next = revise_inherit(cmd, s, spec);
 
-    if (current->network.confined) /* Only an apply can lift the confinement. */
+    /* A rollback keeps the confinement if that version uses the host's network. */
+    if (current->network.confined)
         next.network.confined = next.network.mode == NETWORK_MODE_HOST;
     if (validate_becomes_job(s, &next)) {
         buf_str(&cmd->text, VALIDATE_BECOMES_JOB);

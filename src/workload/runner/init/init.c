@@ -38,7 +38,8 @@ struct init {
     pid_t first;
     int status; /* wait status of `first`, once it has exited */
     bool first_exited;
-    int stop_signal;                      /* 0: no stop was requested */
+    /* The SIGTERM, SIGINT or SIGQUIT that requested a stop; 0 if none has arrived. */
+    int stop_signal;
     int64_t signal_others_ms, exit_at_ms; /* when to signal the other processes, and when to exit */
     struct call calls[CALLS_MAX];
 };

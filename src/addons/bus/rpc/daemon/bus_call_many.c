@@ -40,7 +40,7 @@ static void complete_call(struct graph_run *run, const struct call_step *s, stru
         call_graph_on_failure(run->graph, s->index, "its result is not JSON");
 }
 
-/* Sends a call, unless its arguments are invalid or its result is cached. */
+/* Sends a call, unless the bus is unreachable, its arguments are invalid, or its result is cached. */
 static void start_call(struct graph_run *run, const struct call_step *s)
 {
     struct known_function *known = function_book_find(&run->caller->book, bytes_str(s->function));
