@@ -5,9 +5,9 @@
  * They never grant more than authority_allows() does.
  *
  * They can grant less, because a NATS wildcard matches whole words and a denial has no exceptions. These cannot be
- * expressed: a prefix that ends inside a word, or any prefix of streams; a prefix with such a denial below it, or with
- * a denial that has exceptions; and `topic:*`, since `>` would include the servers' own subjects and other clients'
- * replies. In those cases a client gets the permitted topics and streams that it names explicitly.
+ * expressed: a prefix that ends inside a word, or any non-empty prefix of streams; a prefix with such a denial below
+ * it, or with a denial that has exceptions; and `topic:*`, since `>` would include the servers' own subjects and other
+ * clients' replies. In those cases a client gets the permitted topics and streams that it names explicitly.
  */
 #include "core/auth/authority.h"
 

@@ -2,7 +2,7 @@
 #define KITH_STATE_TIMELINE_H
 /*
  * An index of a state's rows by time: when they expire, or when they were deleted. Rows without such a time cost
- * nothing here. The index holds no references to the contents. Internal to src/core/state.
+ * nothing here. The index borrows the contents without counting a reference. Internal to src/core/state.
  */
 #include "core/state/table.h"
 #include "lib/base/tree.h"

@@ -32,7 +32,7 @@
 
 /* This peer's own position, at full precision. */
 struct vivaldi_self {
-    int64_t axes[VIVALDI_AXES]; /* in 1/VIVALDI_FINE microseconds, as is `height` */
+    int64_t axes[VIVALDI_AXES]; /* in 1/VIVALDI_SCALE microseconds, as is `height` */
     int64_t height;
     int64_t error; /* in 1/65536 */
 };
