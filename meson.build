@@ -69,6 +69,13 @@ if get_option('b_sanitize') != 'none'
     endif
 endif
 
+# Fuzz builds (clang, -Dfuzz=true) have the libraries under test instrumented too.
+fuzz = get_option('fuzz')
+if fuzz
+    add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
+    add_project_link_arguments('-fsanitize=fuzzer-no-link', language: 'c')
+endif
+
 # Everything includes by "FOLDER/module.h"; the generated headers stand in the same place of the build folder.
 # implicit_include_directories is off everywhere: src/lib/base/time.h would stand before the system's <time.h>.
 include_roots = ['src']
@@ -121,13 +128,6 @@ version_dep = declare_dependency(link_with: static_library(
     include_directories: kith_inc,
     implicit_include_directories: false,
 ))
-
-# Fuzz builds (clang, -Dfuzz=true) have the libraries under test instrumented too.
-fuzz = get_option('fuzz')
-if fuzz
-    add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
-    add_project_link_arguments('-fsanitize=fuzzer-no-link', language: 'c')
-endif
 
 # A folder's meson.build makes static_library('kith_FOLDER') and declares kith_FOLDER_dep; src/lib/base shows how.
 # The name omits the group: src/core/control is kith_control.
