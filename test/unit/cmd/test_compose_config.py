@@ -72,9 +72,9 @@ class RealFiles(Case):
                 args = [] if (where / "docker-compose.override.yml").exists() else ["-f", row["file"]]
                 self.assertEqual(self.model(where, *args), ordered(json.loads((where / "reference.json").read_text())))
 
-    @unittest.skipUnless(DOCKER and (SHARED / "faults/apps/compose").is_dir(), "Docker Compose or the files are absent")
+    @unittest.skipUnless(DOCKER, "Docker Compose is absent")
     def test_small_projects_equal_dockers_model(self):
-        base = (SHARED / "faults/apps/compose").resolve()
+        base = ROOT / "test/cluster/stacks/compose_cases"
         cases = [(base, ["-f", f.name]) for f in base.glob("*.yaml")] + [(d, []) for d in base.iterdir() if d.is_dir()]
         self.assertGreaterEqual(len(cases), 45)
         for where, args in cases:
