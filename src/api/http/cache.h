@@ -11,9 +11,8 @@
 #include "lib/base/buf.h"
 
 #define CACHE_SLOTS 256u
-#define CACHE_BYTES_MAX                                                                            \
-    (16u                                                                                           \
-     << 20) /* Total size of the bodies. It fits a list of 14,000 endpoints, since large responses cost the most to rebuild. */
+/* Total size of the bodies. It fits a list of 14,000 endpoints, since large responses cost the most to rebuild. */
+#define CACHE_BYTES_MAX (16u << 20)
 
 struct cache_entry { /* unused if `target` is empty */
     struct buf target, body;

@@ -9,10 +9,9 @@
 
 #define AVOID_REFUSED (1 * KITH_SEC)
 #define AVOID_FAILED  (60 * KITH_SEC)
-#define AVOID_BACKOFF_MAX                                                                          \
-    (10 *                                                                                          \
-     KITH_MIN) /* Maximum backoff after failures. After refusals the maximum is AVOID_FAILED, because retrying is cheap. */
-#define AVOIDS_MAX 4096
+/* Maximum backoff after failures. After refusals the maximum is AVOID_FAILED, because retrying is cheap. */
+#define AVOID_BACKOFF_MAX (10 * KITH_MIN)
+#define AVOIDS_MAX        4096
 
 struct avoid {
     struct ulid service, node, instance; /* the instance that was refused or failed */

@@ -25,9 +25,8 @@
 #define REALMS_SILENCE_TIMEOUT (5 * KITH_SEC)
 /* A requested takeover that has not begun by then is aborted. */
 #define REALMS_TAKEOVER_TIMEOUT (120 * KITH_SEC)
-#define REALMS_FENCE                                                                               \
-    (1ull                                                                                          \
-     << 38) /* In milliseconds, about nine years. 32,000 takeovers stay below 2^53, so the numbers are exact in a double. */
+/* In milliseconds, about nine years. 32,000 takeovers stay below 2^53, so the numbers are exact in a double. */
+#define REALMS_FENCE (1ull << 38)
 /* The rows are rescanned this often even without a change notification. */
 #define REALMS_RESCAN_INTERVAL (1 * KITH_HOUR)
 
