@@ -277,7 +277,7 @@ static void write_filtered_service(struct exchange *x, const struct dir_service 
         for (uint32_t i = 0; i < consul_tags_n(&inst) && scratch.len; i++) {
             struct bytes tag = consul_tag(&inst, i);
 
-            if (contains_tag(buf_bytes(&tags), tag))
+            if (!tag.len || contains_tag(buf_bytes(&tags), tag))
                 continue;
             buf_append(&tags, tag.data, tag.len);
             buf_byte(&tags, '\0');
