@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""scripts/lint/ports.py [--write]: the tables of docs/reference/ports.md have the ports of src/lib/base/default_ports.h, and all of them."""
+"""scripts/lint/ports.py [--write]: the tables of docs/reference/ports.md have all ports of src/lib/base/default_ports.h."""
 import os
 import re
 import sys
