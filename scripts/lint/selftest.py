@@ -167,7 +167,7 @@ def header_with_the_name_of_another(root):
     plant(root, "src/daemon/queue.c", "")
     assert includes.check(root) == []
     plant(root, "src/daemon/queue.h", "")
-    only(includes.check(root), "src/daemon/queue.h:1", "src/lib/base/queue.h")
+    only(includes.check(root), "src/lib/base/queue.h:1", "src/daemon/queue.h")
 
 
 @case
@@ -314,7 +314,7 @@ def comment_too_wide(root):
 @case
 def document_names_a_missing_file(root):
     plant(root, "src/lib/base/a.c", "")
-    plant(root, "README.md", "See `src/lib/base/a.c`, `src/lib/base/b.c` and `src/FOLDER/MODULE.c`.\n")
+    plant(root, "README.md", "See `src/lib/base/a.c`, `src/lib/base/b.c` and `src/GROUP/DIRECTORY/MODULE.c`.\n")
     only(docs.check(root), "README.md:1", "src/lib/base/b.c")
 
 
