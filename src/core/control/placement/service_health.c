@@ -7,7 +7,7 @@
 uint32_t service_count_missing(const struct catalog *c, const struct service *s)
 {
     uint32_t wanted = service_wanted_count(c, s);
-    uint32_t filled = service_count_serving(c, s) + service_count_done(s, /* well= */ true);
+    uint32_t filled = service_count_serving(c, s) + service_count_done(s, /* succeeded= */ true);
 
     return filled < wanted ? wanted - filled : 0;
 }
@@ -59,7 +59,7 @@ enum service_condition service_health_condition(const struct catalog *c, const s
 
     if (missing)
         return missing < wanted ? SERVICE_CONDITION_DEGRADED : SERVICE_CONDITION_DOWN;
-    if (wanted && service_count_done(s, /* well= */ true) >= wanted)
+    if (wanted && service_count_done(s, /* succeeded= */ true) >= wanted)
         return SERVICE_CONDITION_COMPLETED;
     if (!wanted && !s->autoscaled && !service_is_per_host(s) && has_active_dependent(c, s))
         return SERVICE_CONDITION_SCALED_TO_ZERO;
