@@ -1,4 +1,5 @@
 #include "daemon/shell_host.h"
+#include "lib/os/disk.h"
 #include "workload/runtime/cgroup.h"
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -7,7 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -37,18 +37,6 @@ static uint64_t memory_bytes(void)
             break;
     fclose(file);
     return kib * 1024;
-}
-
-static uint64_t free_disk_bytes(const char *dir)
-{
-    struct statvfs s;
-    return statvfs(dir, &s) == 0 ? (uint64_t)s.f_bavail * s.f_frsize : 0;
-}
-
-uint64_t shell_host_disk_size(const char *dir)
-{
-    struct statvfs s;
-    return statvfs(dir, &s) == 0 ? (uint64_t)s.f_blocks * s.f_frsize : 0;
 }
 
 const char *shell_host_remote_filesystem(const char *dir)
@@ -81,7 +69,7 @@ struct resources shell_host_capacity(const char *data_dir)
     return (struct resources){
         .cpu_millis = min_u64(1000 * usable_cpus(), limits.cpu_millis),
         .memory_bytes = min_u64(memory_bytes(), limits.memory_bytes),
-        .disk_bytes = free_disk_bytes(data_dir),
+        .disk_bytes = disk_measure(data_dir).free,
     };
 }
 

@@ -10,9 +10,6 @@
 
 struct resources shell_host_capacity(const char *data_dir); /* unknown values are 0 */
 
-/* Returns the total size of the file system that contains `dir`, or 0 on error. */
-uint64_t shell_host_disk_size(const char *dir);
-
 /* Returns the name of the file system of `dir`, such as "NFS", if it is a network file system; else NULL.
  * Memory-mapped and locked files can be corrupted there. */
 const char *shell_host_remote_filesystem(const char *dir);

@@ -6,6 +6,7 @@
 #include "daemon/store/store_backup.h"
 #include "lib/base/version.h"
 #include "lib/os/clock.h"
+#include "lib/os/disk.h"
 #include "lib/os/log.h"
 #include "workload/runtime/architecture.h"
 
@@ -62,7 +63,7 @@ void kithd_start_fill(struct event_start *s, struct daemon *d)
     char *hostname = arena_alloc(&d->mem, HOST_NAME_MAX + 1);
     if (gethostname(hostname, HOST_NAME_MAX) == 0)
         s->hostname = bytes_str(hostname);
-    s->claims = host_shares_apply(&f->shares, &s->capacity, shell_host_disk_size(f->data));
+    s->claims = host_shares_apply(&f->shares, &s->capacity, disk_measure(f->data).total);
     s->interfaces_n = shell_host_addresses(&s->interfaces, &d->mem);
     identity_random(&s->seed, sizeof s->seed);
     memcpy(s->sign_secret, d->sign_keys.secret, sizeof s->sign_secret);

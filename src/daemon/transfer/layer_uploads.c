@@ -1,7 +1,7 @@
 #include "daemon/transfer/layer_uploads.h"
 
 #include "core/wire/gen/push.h"
-#include "daemon/transfer/move.h"
+#include "lib/os/disk.h"
 #include "lib/os/file.h"
 #include "workload/runtime/images.h"
 
@@ -10,25 +10,10 @@
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
-/* Returns the free disk space minus the host's reserve. */
-static uint64_t available_bytes(int fd)
-{
-    struct statvfs disk;
-
-    if (fstatvfs(fd, &disk) != 0)
-        return UINT64_MAX;
-    uint64_t share = (uint64_t)disk.f_blocks * disk.f_frsize / MOVE_RESERVE_DIVISOR;
-    uint64_t reserve = share < MOVE_RESERVE_MAX ? share : MOVE_RESERVE_MAX;
-    uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
-
-    return free_bytes > reserve ? free_bytes - reserve : 0;
-}
-
 /* Returns the size of the file. */
-static uint64_t append_part(int fd, const struct put_layer *part, struct buf *why)
+static uint64_t append_part(int fd, const char *path, const struct put_layer *part, struct buf *why)
 {
     struct stat st;
 
@@ -37,13 +22,13 @@ static uint64_t append_part(int fd, const struct put_layer *part, struct buf *wh
         return 0;
     }
     uint64_t stored = (uint64_t)st.st_size > part->size ? 0 : (uint64_t)st.st_size;
-    uint64_t available = available_bytes(fd);
+    struct disk_space disk = disk_measure(path);
 
-    if (part->size - stored > available) {
+    if (stored < part->size && !disk_has_space(disk, part->size - stored)) {
         buf_printf(why,
                    "this host has no disk space for a layer of %" PRIu64 " MiB (%" PRIu64
                    " MiB are available): free some space, or use another host with -a",
-                   part->size >> 20, available >> 20);
+                   part->size >> 20, disk.usable >> 20);
         return 0;
     }
     if (stored != part->offset || !part->data.len)
@@ -69,7 +54,7 @@ static void write_part(const char *store, const struct put_layer *part, struct b
         buf_printf(why, "cannot store a layer in %s: %s", directory,
                    strerror(error ? error : errno));
     } else {
-        layer_received_encode(result, &(struct layer_received){append_part(fd, part, why)});
+        layer_received_encode(result, &(struct layer_received){append_part(fd, path, part, why)});
         close(fd);
     }
     if (why->len)

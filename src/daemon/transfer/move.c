@@ -7,6 +7,7 @@
 #include "daemon/transfer/staging_dir.h"
 #include "lib/base/mem.h"
 #include "lib/os/clock.h"
+#include "lib/os/disk.h"
 #include "lib/os/file.h"
 #include "lib/os/log.h"
 #include "workload/runtime/storage_layout.h"
@@ -280,16 +281,16 @@ static void on_shell_message(void *arg)
 /* If free space is below the reserve, aborts the move and returns true. */
 static bool abort_if_disk_low(struct move *m)
 {
-    uint64_t left;
+    struct disk_space disk = disk_measure(m->dir.service);
 
-    if (!staging_dir_is_disk_low(&m->dir, MOVE_RESERVE_DIVISOR, MOVE_RESERVE_MAX, &left))
+    if (disk_has_space(disk, 0))
         return false;
     stop_transfer(m);
     buf_reset(&m->why);
     buf_printf(
         &m->why,
         "no space left for the data: this host needs its %llu MiB of free space as a reserve",
-        (unsigned long long)(left >> 20));
+        (unsigned long long)(disk.free >> 20));
     remove_staged(m);
     return true;
 }

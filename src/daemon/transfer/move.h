@@ -11,9 +11,8 @@
  *
  * rsync runs as the service's user on both hosts. It is located when it is needed.
  *
- * If less than 1 / MOVE_RESERVE_DIVISOR of the disk is free, and less than MOVE_RESERVE_MAX, the copy is aborted and
- * the staged data is removed, because this host's registry and services need a writable disk. The other host loses
- * nothing.
+ * If the free space falls below the reserve (lib/os/disk.h), the copy is aborted and the staged data is removed. The
+ * other host loses nothing.
  *
  * The last pass compares the contents of every file, so it reads all data on both hosts.
  *
@@ -23,13 +22,11 @@
 #include "core/wire/event.h"
 #include "daemon/transfer/stream_set.h"
 
-#define MOVES_MAX            2
-#define MOVES_URGENT_MAX     4
-#define MOVE_TIMEOUT_US      (2 * KITH_MIN)
-#define MOVE_BACKOFF_MIN_US  (1 * KITH_SEC) /* first delay after a broken stream; doubles */
-#define MOVE_BACKOFF_MAX_US  (8 * KITH_SEC)
-#define MOVE_RESERVE_DIVISOR 20 /* 5 % of the disk */
-#define MOVE_RESERVE_MAX     (UINT64_C(1) << 30)
+#define MOVES_MAX           2
+#define MOVES_URGENT_MAX    4
+#define MOVE_TIMEOUT_US     (2 * KITH_MIN)
+#define MOVE_BACKOFF_MIN_US (1 * KITH_SEC) /* first delay after a broken stream; doubles */
+#define MOVE_BACKOFF_MAX_US (8 * KITH_SEC)
 
 struct mover;
 

@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 /* Lets services traverse the parents of their own directories. kith-run uses the same mode. */
@@ -69,17 +68,4 @@ int staging_dir_make(const struct staging_dir *dir, struct buf *why)
         return 0;
     buf_printf(why, "cannot create %s: %s", dir->incoming, strerror(errno));
     return 1;
-}
-
-bool staging_dir_is_disk_low(const struct staging_dir *dir, unsigned divisor, uint64_t max_bytes,
-                             uint64_t *ret_free)
-{
-    struct statvfs s;
-
-    if (statvfs(dir->service, &s) != 0)
-        return false;
-    uint64_t total = (uint64_t)s.f_blocks * s.f_frsize, reserve = total / divisor;
-
-    *ret_free = (uint64_t)s.f_bavail * s.f_frsize;
-    return *ret_free < (reserve < max_bytes ? reserve : max_bytes);
 }

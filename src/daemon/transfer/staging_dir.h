@@ -22,8 +22,4 @@ int staging_dir_init(struct staging_dir *ret, const char *data, struct bytes ser
 /* Creates `incoming` and its two parents if needed, and sets its owner. Returns 0, or 1 with the reason in *why. */
 int staging_dir_make(const struct staging_dir *dir, struct buf *why);
 
-/* True if the free space is less than both 1 / `divisor` of the disk and `max_bytes`. */
-bool staging_dir_is_disk_low(const struct staging_dir *dir, unsigned divisor, uint64_t max_bytes,
-                             uint64_t *ret_free);
-
 #endif

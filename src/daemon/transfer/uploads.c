@@ -1,11 +1,11 @@
 #include "daemon/transfer/uploads.h"
 
 #include "daemon/lineage.h"
-#include "daemon/transfer/move.h"
 #include "daemon/transfer/staging_dir.h"
 #include "lib/base/mem.h"
 #include "lib/base/volume_names.h"
 #include "lib/os/clock.h"
+#include "lib/os/disk.h"
 #include "workload/runtime/rundir.h"
 #include "workload/runtime/storage_layout.h"
 
@@ -75,11 +75,11 @@ static struct upload *begin_upload(const char *data, const struct effect_blob *p
 
 static void append_part(struct upload *u, struct bytes data, struct buf *why)
 {
-    uint64_t left;
+    struct disk_space disk = disk_measure(u->dir.service);
 
-    if (staging_dir_is_disk_low(&u->dir, MOVE_RESERVE_DIVISOR, MOVE_RESERVE_MAX, &left)) {
+    if (!disk_has_space(disk, 0)) {
         buf_printf(why, "the host has only %llu MiB free, which it needs as a reserve",
-                   (unsigned long long)(left >> 20));
+                   (unsigned long long)(disk.free >> 20));
         return;
     }
     errno = ENOSPC; /* the error to report for a short write */

@@ -2,6 +2,7 @@
 
 #include "core/wire/image_reference.h"
 #include "lib/os/clock.h"
+#include "lib/os/disk.h"
 #include "lib/os/file.h"
 #include "workload/image/image_blobs.h"
 #include "workload/image/image_json.h"
@@ -122,7 +123,7 @@ static int receive_blob(struct receiver *r, const char *digest, uint64_t max_byt
     if (size > max_bytes)
         return set_peer_error(r, FETCH_LATER,
                               arena_printf(&f->mem, "its blob sha256:%.12s is too large", digest));
-    if (!tool_has_disk_space(f->layout, size)) {
+    if (!disk_has_space(disk_measure(f->layout), size)) {
         fetch_report("this host has no disk space for %s", f->label);
         return FETCH_HOST_ERROR;
     }

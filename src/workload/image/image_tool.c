@@ -3,10 +3,10 @@
 #include "core/wire/registry_login.h"
 #include "lib/base/base64.h"
 #include "lib/os/clock.h"
+#include "lib/os/disk.h"
 #include "lib/os/spawn.h"
 
 #include <errno.h>
-#include <ftw.h>
 #include <jansson.h>
 #include <poll.h>
 #include <signal.h>
@@ -15,48 +15,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define SIZE_CHECK_MS     250 /* minimum interval between size checks */
 #define SIZE_CHECK_FACTOR 10 /* the interval is also at least this multiple of a check's duration */
-
-/* ---- disk usage ---- */
-
-static uint64_t total_bytes; /* nftw() has no context argument */
-
-static int add_file_size(const char *path, const struct stat *st, int type, struct FTW *at)
-{
-    (void)path;
-    (void)type;
-    (void)at;
-    /* Not st_blocks, which can miss data that is being written back. */
-    if (S_ISREG(st->st_mode) && st->st_nlink > 0)
-        total_bytes += (uint64_t)st->st_size / st->st_nlink;
-    return 0;
-}
-
-static uint64_t measure_dir(const char *dir)
-{
-    total_bytes = 0;
-    nftw(dir, add_file_size, 32, FTW_PHYS | FTW_MOUNT);
-    return total_bytes;
-}
-
-bool tool_has_disk_space(const char *directory, uint64_t bytes)
-{
-    struct statvfs s;
-    if (statvfs(directory, &s) != 0)
-        return true;
-    uint64_t reserve = (uint64_t)s.f_blocks * s.f_frsize / TOOL_RESERVE_DIVISOR;
-    if (reserve > TOOL_RESERVE_MAX)
-        reserve = TOOL_RESERVE_MAX;
-    uint64_t free_bytes = (uint64_t)s.f_bavail * s.f_frsize;
-    return free_bytes >= reserve && free_bytes - reserve >= bytes;
-}
-
-/* ---- the program ---- */
 
 struct reader {
     int fd;
@@ -104,7 +67,7 @@ static enum tool_outcome check_limits(struct tool *t, struct size_monitor *m)
     kith_time now_us = clock_now_us();
     if (t->dir == NULL || now_us < m->next_us)
         return TOOL_DONE;
-    uint64_t bytes = measure_dir(t->dir);
+    uint64_t bytes = disk_measure_tree(t->dir).apparent;
     kith_time after_us = clock_now_us();
     m->next_us = after_us + SIZE_CHECK_FACTOR * (after_us - now_us);
     if (m->next_us < after_us + SIZE_CHECK_MS * KITH_MS)
@@ -120,7 +83,7 @@ static enum tool_outcome check_limits(struct tool *t, struct size_monitor *m)
         return TOOL_TOO_LARGE;
     if (t->stall_us > 0 && after_us > m->changed_us + t->stall_us)
         return TOOL_STALLED;
-    return tool_has_disk_space(t->dir, 0) ? TOOL_DONE : TOOL_DISK_FULL;
+    return disk_has_space(disk_measure(t->dir), 0) ? TOOL_DONE : TOOL_DISK_FULL;
 }
 
 static enum tool_outcome monitor_tool(struct tool *t, struct reader *r, pid_t pid)

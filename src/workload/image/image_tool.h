@@ -10,9 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define TOOL_LINE_MAX        1024
-#define TOOL_RESERVE_DIVISOR 20                  /* keep 1/20 of the disk free */
-#define TOOL_RESERVE_MAX     (UINT64_C(1) << 30) /* cap of that reserve */
+#define TOOL_LINE_MAX 1024
 
 enum tool_outcome {
     TOOL_DONE,
@@ -39,9 +37,6 @@ struct tool {
 };
 
 enum tool_outcome tool_run(struct tool *t);
-
-/* Whether the disk of a directory keeps its reserve if this much is added. */
-bool tool_has_disk_space(const char *directory, uint64_t bytes);
 
 /* Passes registry logins (core/wire/registry_login.h) to every skopeo that this process starts, in a memfd.
  * Malformed logins are skipped, and the registry then refuses the request. Returns false with errno. */

@@ -1,11 +1,11 @@
 #include "workload/runner/disk_space.h"
 
+#include "lib/os/disk.h"
 #include "workload/runner/fetch.h"
 #include "workload/runtime/outlog.h"
 #include "workload/runtime/rundir.h"
 
 #include <dirent.h>
-#include <ftw.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <signal.h>
@@ -47,26 +47,12 @@ int clean_run(const char *data)
     return 0;
 }
 
-#define BLOCK         512       /* unit of st_blocks */
-#define OPEN_DIRS_MAX 32        /* for nftw() */
-#define IDLE_CLASS    (3 << 13) /* IOPRIO_CLASS_IDLE of ioprio_set(2) */
-#define NICE_LOWEST   19
-
-static uint64_t total_bytes; /* nftw() has no context argument */
-
-/* Each hard link counts for an equal part of the file's size. */
-static int add_file_size(const char *path, const struct stat *st, int type, struct FTW *at)
-{
-    (void)path;
-    (void)at;
-    if (type == FTW_NS || st->st_nlink == 0)
-        return 0;
-    total_bytes += (uint64_t)st->st_blocks * BLOCK / (S_ISDIR(st->st_mode) ? 1 : st->st_nlink);
-    return 0;
-}
+#define IDLE_CLASS  (3 << 13) /* IOPRIO_CLASS_IDLE of ioprio_set(2) */
+#define NICE_LOWEST 19
 
 int measure_run(char **dirs)
 {
+    uint64_t total_bytes = 0;
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
@@ -74,7 +60,7 @@ int measure_run(char **dirs)
     setpriority(PRIO_PROCESS, 0, NICE_LOWEST);
     syscall(SYS_ioprio_set, /* IOPRIO_WHO_PROCESS */ 1, 0, IDLE_CLASS);
     for (; *dirs != NULL; dirs++)
-        nftw(*dirs, add_file_size, OPEN_DIRS_MAX, FTW_PHYS | FTW_MOUNT);
+        total_bytes += disk_measure_tree(*dirs).allocated;
     printf("%" PRIu64 "\n", total_bytes);
     return 0;
 }

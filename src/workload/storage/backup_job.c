@@ -1,7 +1,7 @@
 #include "workload/storage/backup_job.h"
 
-#include "daemon/transfer/move.h"
 #include "lib/base/volume_names.h"
+#include "lib/os/disk.h"
 #include "workload/runtime/procenv.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/subprocess.h"
@@ -16,7 +16,6 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 bool backup_job_fail(struct backup_job *job, const char *format, ...)
@@ -114,39 +113,18 @@ bool backup_job_remove(struct backup_job *job, const char *path)
            backup_job_fail(job, "%s", subprocess_reason(&rm, &job->mem));
 }
 
-/* The same reserve as for a move: the cluster state and the services need a writable disk. */
-static uint64_t reserve_of(const struct statvfs *disk)
-{
-    uint64_t reserve = (uint64_t)disk->f_blocks * disk->f_frsize / MOVE_RESERVE_DIVISOR;
-
-    return reserve < MOVE_RESERVE_MAX ? reserve : MOVE_RESERVE_MAX;
-}
-
-uint64_t backup_job_free_bytes(const char *directory)
-{
-    struct statvfs disk;
-
-    if (statvfs(directory, &disk) != 0)
-        return 0;
-    uint64_t left = (uint64_t)disk.f_bavail * disk.f_frsize;
-
-    return left > reserve_of(&disk) ? left - reserve_of(&disk) : 0;
-}
-
 bool backup_job_check_space(struct backup_job *job, const char *directory, uint64_t bytes,
                             const char *what)
 {
-    struct statvfs disk;
+    struct disk_space disk = disk_measure(directory);
 
-    if (statvfs(directory, &disk) != 0)
-        return backup_job_fail(job, "cannot measure %s: %s", directory, strerror(errno));
-    uint64_t left = (uint64_t)disk.f_bavail * disk.f_frsize, reserve = reserve_of(&disk);
-
-    if (left >= reserve && left - reserve >= bytes)
+    if (disk.error)
+        return backup_job_fail(job, "cannot measure %s: %s", directory, strerror(disk.error));
+    if (disk_has_space(disk, bytes))
         return true;
     return backup_job_fail(job,
                            "not enough disk space: %s needs %" PRIu64
                            " MiB in %s, which has %" PRIu64 " MiB free and keeps %" PRIu64
                            " MiB in reserve",
-                           what, (bytes >> 20) + 1, directory, left >> 20, reserve >> 20);
+                           what, (bytes >> 20) + 1, directory, disk.free >> 20, disk.reserve >> 20);
 }

@@ -64,8 +64,6 @@ bool backup_job_sync(struct backup_job *job, const char *directory);
 /* Removes a tree, if it exists. */
 bool backup_job_remove(struct backup_job *job, const char *path);
 
-/* Returns the free bytes on a directory's disk, beyond the reserve. */
-uint64_t backup_job_free_bytes(const char *directory);
 /* Fails unless `bytes` are free beyond the reserve. `what` describes the new data in the error message. */
 bool backup_job_check_space(struct backup_job *job, const char *directory, uint64_t bytes,
                             const char *what);

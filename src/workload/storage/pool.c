@@ -1,5 +1,6 @@
 #include "workload/storage/pool.h"
 
+#include "lib/os/disk.h"
 #include "lib/os/file.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_plain.h"
@@ -268,7 +269,7 @@ static bool grow_image(struct pool *p, const struct stat *image, uint64_t lackin
                        uint64_t headroom)
 {
     uint64_t size = (uint64_t)image->st_size, more = lacking + headroom;
-    uint64_t available = backup_job_free_bytes(p->parent_dir);
+    uint64_t available = disk_measure(p->parent_dir).usable;
 
     more = (more + STEP_BYTES - 1) / STEP_BYTES * STEP_BYTES;
     if (more > available)

@@ -1,4 +1,5 @@
 unit_modules = [
+    'disk',
     'file',
     'http_client',
     'listen',
