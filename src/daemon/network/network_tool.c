@@ -1,19 +1,15 @@
 #include "daemon/network/network_tool.h"
 
-#include "daemon/supervise/launcher.h"
 #include "lib/base/arena.h"
+#include "lib/os/spawn.h"
 
 #include <errno.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define SBIN       "/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin"
-#define ARGS_MAX   16
 #define OUTPUT_MAX (1u << 20)
 
 char *network_tool_find(const char *name, struct arena *mem)
@@ -32,34 +28,31 @@ char *network_tool_find(const char *name, struct arena *mem)
     return NULL;
 }
 
-static int wait_for_exit(struct process *p)
+/* Files in memory, not pipes: wireguard-go leaves a process behind, which a closed pipe could kill. */
+static int run_captured(const char *program, const char *const argv[], struct bytes input,
+                        struct buf *output)
 {
-    struct pollfd end = {.fd = p->pidfd, .events = POLLIN};
-    int status = -1;
-
-    if (p->pidfd >= 0 && poll(&end, 1, NETWORK_TOOL_TIMEOUT_MS) == 0)
-        kill(p->pid, SIGKILL);
-    while (waitpid(p->pid, &status, 0) < 0 && errno == EINTR)
-        ;
-    process_close(p);
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 128;
-}
-
-/* Files in memory, not pipes: wireguard-go leaves a process behind that would keep a pipe open. */
-static int run_captured(char *const argv[], struct bytes input, struct buf *output)
-{
-    char *const env[] = {"PATH=" SBIN, "LC_ALL=C", NULL};
-    int in = memfd_create("input", MFD_CLOEXEC), out = memfd_create("output", MFD_CLOEXEC);
-    struct launched child;
+    int in = spawn_create_memfd(input), out = spawn_create_memfd((struct bytes){0});
+    struct spawn_result result = {errno, -1};
+    struct spawn_plan plan = {
+        .program = program,
+        .argv = argv,
+        .env = (char *const[]){"PATH=" SBIN, "LC_ALL=C", NULL},
+        .fds = {in, out, out},
+        .fds_n = 3,
+        .close_others = true,
+        .sets_mask = true,
+        .reset_signals = SPAWN_ALL_SIGNALS,
+        .group = SPAWN_OWN_SESSION,
+    };
     char chunk[4096];
-    int status = 128;
 
-    if (in < 0 || out < 0 ||
-        (input.len && pwrite(in, input.data, input.len, 0) != (ssize_t)input.len) ||
-        launcher_start_with_stdio(&child, argv, env, (int[]){in, out, out}) != 0)
-        buf_str(output, strerror(errno));
-    else
-        status = wait_for_exit(&child.process);
+    if (in >= 0 && out >= 0)
+        result = spawn_run_monitored(
+            &plan, &(struct spawn_monitor){.timeout_us = NETWORK_TOOL_TIMEOUT_MS * KITH_MS});
+    if (result.error)
+        buf_printf(output, "%s\n",
+                   result.error == ETIMEDOUT ? "it has timed out" : strerror(result.error));
     for (off_t at = 0; out >= 0 && at < OUTPUT_MAX;) {
         ssize_t got = pread(out, chunk, sizeof chunk, at);
 
@@ -72,17 +65,15 @@ static int run_captured(char *const argv[], struct bytes input, struct buf *outp
         close(in);
     if (out >= 0)
         close(out);
-    return status;
+    return !result.error && WIFEXITED(result.status) ? WEXITSTATUS(result.status) : 128;
 }
 
 int network_tool_run(const char *const argv[], struct bytes input, struct buf *output)
 {
     struct arena mem = {0};
-    char *words[ARGS_MAX + 1] = {network_tool_find(argv[0], &mem)};
-
-    for (size_t i = 1; i < ARGS_MAX && argv[i] != NULL; i++)
-        words[i] = arena_str(&mem, bytes_str(argv[i]));
-    int status = words[0] != NULL ? run_captured(words, input, output) : NETWORK_TOOL_MISSING;
+    const char *program = network_tool_find(argv[0], &mem);
+    int status =
+        program != NULL ? run_captured(program, argv, input, output) : NETWORK_TOOL_MISSING;
 
     arena_deinit(&mem);
     return status;

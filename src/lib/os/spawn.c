@@ -8,13 +8,15 @@
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define READ_BYTES   65536
-#define POLL_MAX_MS  60000
-#define EXIT_POLL_MS 1 /* a program that has closed its output is about to exit */
+#define EXIT_POLL_MS 5 /* on a kernel without pidfd_open() */
 
 static sigset_t signal_set(uint64_t signals)
 {
@@ -216,56 +218,133 @@ struct spawn_result spawn_run(const struct spawn_plan *plan)
     return (struct spawn_result){error, error ? -1 : spawn_wait(pid)};
 }
 
-/* Returns 0 at the end of the output, or an errno. */
-static int read_output(struct buf *out, int fd, size_t max_bytes, kith_time deadline_us)
+int spawn_create_memfd(struct bytes content)
 {
-    for (size_t before = out->len; out->len - before <= max_bytes;) {
-        kith_time left_us = deadline_us - clock_now_us();
+    int fd = memfd_create("kith", MFD_CLOEXEC);
 
-        if (left_us <= 0)
-            return ETIMEDOUT;
-        if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1,
-                 (int)kith_time_min(left_us / KITH_MS + 1, POLL_MAX_MS)) <= 0)
-            continue;
-        buf_reserve(out, READ_BYTES);
-        ssize_t n = read(fd, out->data + out->len, READ_BYTES);
-
-        if (n == 0 || (n < 0 && errno != EINTR))
-            return n == 0 ? 0 : errno;
-        out->len += n > 0 ? (size_t)n : 0;
-    }
-    return EFBIG;
+    if (fd < 0)
+        return -1;
+    if (fchmod(fd, 0600) == 0 &&
+        (!content.len || pwrite(fd, content.data, content.len, 0) == (ssize_t)content.len))
+        return fd;
+    close(fd);
+    return -1;
 }
 
-/* Returns false if the child still runs at the deadline. Does not reap the child. */
-static bool wait_for_exit(pid_t pid, kith_time deadline_us)
+/* ---- monitoring ---- */
+
+enum { OUTPUT, ERRORS, PIPES };
+enum { EXIT = PIPES, WAKE, POLLED };
+
+static void close_if_open(int *fd)
+{
+    if (*fd >= 0)
+        close(*fd);
+    *fd = -1;
+}
+
+/* Reads what the pipe holds now, and no more, because a descendant may never stop writing. Closes it at its end. */
+static size_t read_pipe(struct pollfd *from, struct buf *into)
+{
+    int queued = 0;
+
+    if (!into || from->fd < 0)
+        return 0;
+    if (ioctl(from->fd, FIONREAD, &queued) != 0 || queued == 0) {
+        if (from->revents & POLLHUP)
+            close_if_open(&from->fd);
+        return 0;
+    }
+    buf_reserve(into, (size_t)queued);
+    ssize_t got = read(from->fd, into->data + into->len, (size_t)queued);
+
+    if (got <= 0)
+        return 0;
+    into->len += (size_t)got;
+    return (size_t)got;
+}
+
+/* Does not reap the child. */
+static bool has_exited(pid_t pid)
 {
     siginfo_t info = {0};
 
-    while (waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && !info.si_pid) {
-        if (clock_now_us() >= deadline_us)
-            return false;
-        poll(NULL, 0, EXIT_POLL_MS);
+    return waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid;
+}
+
+/* Returns 0 once the child has exited, or the reason to kill it. */
+static int monitor_child(pid_t pid, struct pollfd fds[POLLED], const struct spawn_monitor *m)
+{
+    kith_time deadline_us = m->timeout_us ? clock_now_us() + m->timeout_us : KITH_NEVER;
+    kith_time interval_ms = fds[EXIT].fd >= 0 ? SPAWN_PROGRESS_MS : EXIT_POLL_MS;
+    size_t output_bytes = 0;
+
+    for (kith_time left_us; (left_us = deadline_us - clock_now_us()) > 0;) {
+        if (m->wake)
+            fds[WAKE] = *m->wake;
+        (void)poll(fds, POLLED, (int)kith_time_min(left_us / KITH_MS + 1, interval_ms));
+        if (m->wake)
+            *m->wake = fds[WAKE];
+        bool exited = has_exited(pid); /* before the reads, so that they get its last output */
+
+        output_bytes += read_pipe(&fds[OUTPUT], m->output);
+        (void)read_pipe(&fds[ERRORS], m->errors);
+        if (m->output_max && output_bytes > m->output_max)
+            return EFBIG;
+        if (m->on_progress && !m->on_progress(m->arg))
+            return ECANCELED;
+        if (exited)
+            return 0;
     }
-    return true;
+    return ETIMEDOUT;
+}
+
+/* Stores the read ends in `fds`, also after an error. Returns 0 or an errno. */
+static int start_with_pipes(pid_t *ret, struct pollfd fds[PIPES], const struct spawn_plan *plan,
+                            const struct spawn_monitor *m)
+{
+    struct spawn_plan p = *plan;
+    int ends[PIPES][2] = {{-1, -1}, {-1, -1}};
+    bool failed = (m->output && pipe2(ends[OUTPUT], O_CLOEXEC) != 0) ||
+                  (m->errors && pipe2(ends[ERRORS], O_CLOEXEC) != 0);
+
+    for (int fd = 0; fd < p.fds_n; fd++) {
+        if (p.fds[fd] == SPAWN_PIPE || p.fds[fd] == SPAWN_ERROR_PIPE)
+            p.fds[fd] = ends[p.fds[fd] == SPAWN_PIPE ? OUTPUT : ERRORS][1];
+    }
+    int error = failed ? errno : spawn_start(ret, &p);
+
+    for (int i = 0; i < PIPES; i++) {
+        fds[i] = (struct pollfd){.fd = ends[i][0], .events = POLLIN};
+        close_if_open(&ends[i][1]);
+    }
+    return error;
+}
+
+struct spawn_result spawn_run_monitored(const struct spawn_plan *plan,
+                                        const struct spawn_monitor *monitor)
+{
+    struct pollfd fds[POLLED] = {[EXIT] = {.fd = -1, .events = POLLIN}, [WAKE] = {.fd = -1}};
+    pid_t pid = 0;
+    int status = -1, error = start_with_pipes(&pid, fds, plan, monitor);
+
+    if (!error) {
+        fds[EXIT].fd = (int)syscall(SYS_pidfd_open, pid, 0);
+        error = monitor_child(pid, fds, monitor);
+        if (error)
+            kill(pid, SIGKILL);
+        status = spawn_wait(pid);
+    }
+    for (int i = 0; i <= EXIT; i++)
+        close_if_open(&fds[i].fd);
+    return (struct spawn_result){error, error ? -1 : status};
 }
 
 struct spawn_result spawn_capture(struct buf *out, const struct spawn_plan *plan, size_t max_bytes,
                                   kith_time timeout_us)
 {
-    kith_time deadline_us = timeout_us ? clock_now_us() + timeout_us : KITH_NEVER;
-    pid_t pid = 0;
-    int fd = -1, error = spawn_piped(&pid, &fd, plan);
+    struct spawn_monitor monitor = {
+        .output = out, .output_max = max_bytes, .timeout_us = timeout_us};
 
-    if (error)
-        return (struct spawn_result){error, -1};
-    error = read_output(out, fd, max_bytes, deadline_us);
-    close(fd);
-    if (!error && timeout_us && !wait_for_exit(pid, deadline_us))
-        error = ETIMEDOUT;
-    if (error)
-        kill(pid, SIGKILL);
-    int status = spawn_wait(pid);
-
-    return (struct spawn_result){error, error ? -1 : status};
+    return spawn_run_monitored(plan, &monitor);
 }

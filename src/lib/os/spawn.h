@@ -11,6 +11,7 @@
 #include "lib/base/buf.h"
 #include "lib/base/time.h"
 
+#include <poll.h>
 #include <sys/types.h>
 
 #define SPAWN_FDS_MAX     6
@@ -19,10 +20,12 @@
 #define SPAWN_SIGNAL(number) (UINT64_C(1) << ((number)-1))
 #define SPAWN_ALL_SIGNALS    UINT64_MAX
 
-enum {                     /* special values for `fds`; -1 is still invalid */
-       SPAWN_INHERIT = -2, /* the parent's, unless it is close-on-exec */
-       SPAWN_NULL = -3,    /* /dev/null */
-       SPAWN_PIPE = -4,    /* the pipe of spawn_piped() or spawn_capture() */
+/* Special values for `fds`. -1 is still invalid. */
+enum {
+    SPAWN_INHERIT = -2,    /* the parent's, unless it is close-on-exec */
+    SPAWN_NULL = -3,       /* /dev/null */
+    SPAWN_PIPE = -4,       /* the pipe of spawn_piped(), or the `output` of a monitor */
+    SPAWN_ERROR_PIPE = -5, /* the `errors` of a monitor */
 };
 
 enum spawn_group { SPAWN_SAME_GROUP, SPAWN_OWN_GROUP, SPAWN_OWN_SESSION };
@@ -63,16 +66,36 @@ int spawn_piped(pid_t *ret, int *ret_fd, const struct spawn_plan *plan);
 int spawn_wait(pid_t pid);
 
 struct spawn_result {
-    int error;  /* 0, an errno of spawn_start(), or ETIMEDOUT or EFBIG if killed at a limit */
+    int error;  /* 0, an errno of spawn_start(), or the reason for which it was killed */
     int status; /* from waitpid(); -1 on error */
 };
 
-/* Runs a program and waits for it to exit. */
+#define SPAWN_PROGRESS_MS 100
+
+/* How to watch a running program. All members are optional. */
+struct spawn_monitor {
+    struct buf *output, *errors; /* appended to, and kept after an error */
+    size_t output_max;           /* more output kills it with EFBIG */
+    kith_time timeout_us;        /* kills it with ETIMEDOUT */
+    /* Called after each read, and at least every SPAWN_PROGRESS_MS. It may consume the buffers. Returning false kills
+     * the program with ECANCELED. */
+    bool (*on_progress)(void *arg);
+    void *arg;
+    struct pollfd *wake; /* a further cause of on_progress(), which may change it */
+};
+
+/* Runs a program until it exits, even if its descendants keep the pipes open. */
+struct spawn_result spawn_run_monitored(const struct spawn_plan *plan,
+                                        const struct spawn_monitor *monitor);
+/* The same without a monitor. */
 struct spawn_result spawn_run(const struct spawn_plan *plan);
-/* Like spawn_run(), and appends the child's output on SPAWN_PIPE, even after an error. A `timeout_us` of 0 means no
- * timeout. */
+/* The same with a monitor that has only `output` and its limits. */
 struct spawn_result spawn_capture(struct buf *out, const struct spawn_plan *plan, size_t max_bytes,
                                   kith_time timeout_us);
+
+/* Returns a close-on-exec file in memory with mode 0600, positioned at its start, or -1 with errno. Unlike a pipe, it
+ * takes a child's whole input or output without blocking. */
+int spawn_create_memfd(struct bytes content);
 
 /* As fork(), for a child that continues in this program. `death_signal` 0: the child may outlive its parent. */
 pid_t spawn_fork(int death_signal);

@@ -21,7 +21,7 @@
  * the job's error. */
 static const char *create_memory_file(struct backup_job *job, struct bytes content)
 {
-    int fd = subprocess_create_memfd(content);
+    int fd = spawn_create_memfd(content);
 
     if (fd >= 0)
         return arena_printf(&job->mem, "/proc/%d/fd/%d", (int)getpid(), fd);

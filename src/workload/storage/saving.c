@@ -184,7 +184,7 @@ static bool save_secrets(struct restic *r)
         .argv = (const char *[]){"backup", "--quiet", "--stdin", "--host=" RESTIC_SECRETS,
                                  "--stdin-filename=" RESTIC_SECRETS_FILE, NULL},
         .cwd = "/",
-        .input = subprocess_create_memfd(
+        .input = spawn_create_memfd(
             secrets_file_write(job->order.secrets, job->order.secrets_n, &job->mem))};
 
     if (call.input < 0)

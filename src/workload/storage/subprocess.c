@@ -1,8 +1,6 @@
 #include "workload/storage/subprocess.h"
 
 #include "lib/base/buf.h"
-#include "lib/os/clock.h"
-#include "lib/os/procfs.h"
 #include "lib/os/spawn.h"
 #include "workload/storage/write_limit.h"
 
@@ -12,22 +10,19 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define OUTPUT_MAX    ((size_t)64 << 20)
-#define ERRORS_KEPT   ((size_t)16 << 10)
-#define EXIT_CHECK_MS 100
+#define OUTPUT_MAX  ((size_t)64 << 20)
+#define ERRORS_KEPT ((size_t)16 << 10)
 
-enum { OUTPUT, ERRORS, STREAMS };
-enum { EXIT = STREAMS, INPUT, POLLED };
-
-/* The pipe to a paced program. Its read end stays open here, so that the program's exit raises no SIGPIPE. */
-struct relay {
-    int pipe[2];
-    size_t bytes; /* since the last call of `pace` */
+struct run {
+    const struct subprocess *program;
+    struct buf output, errors;
+    /* The pipe to a paced program. Its read end stays open here, so that the program's exit raises no SIGPIPE. */
+    int relay[2];
+    struct pollfd blocked; /* the side of the relay that last blocked */
+    size_t relayed_bytes;  /* since the last call of `pace` */
 };
 
 static void limit_writes(const void *arg)
@@ -40,42 +35,6 @@ static void limit_writes(const void *arg)
     }
 }
 
-/* Returns 0 or an errno. */
-static int start_subprocess(pid_t *ret, const struct subprocess *p, int pipes[STREAMS][2],
-                            struct relay *relay)
-{
-    if (pipe2(pipes[OUTPUT], O_CLOEXEC) != 0 || pipe2(pipes[ERRORS], O_CLOEXEC) != 0 ||
-        (p->pace && pipe2(relay->pipe, O_CLOEXEC) != 0))
-        return errno;
-    int input = p->pace ? relay->pipe[0] : p->input;
-    struct spawn_plan plan = {
-        .argv = p->argv,
-        .env = p->env,
-        .cwd = p->cwd,
-        .fds = {input ? input : SPAWN_INHERIT, p->passes_output ? SPAWN_INHERIT : pipes[OUTPUT][1],
-                pipes[ERRORS][1], STDIN_FILENO, STDOUT_FILENO},
-        .fds_n = p->keeps_streams ? 5 : 3,
-        .death_signal = SIGKILL,
-        .before_exec = limit_writes,
-        .arg = p,
-    };
-
-    return spawn_start(ret, &plan);
-}
-
-/* Returns false if there is nothing to read now. */
-static bool read_some(struct pollfd *from, struct buf *into)
-{
-    char chunk[64 << 10];
-    ssize_t got = from->fd >= 0 ? read(from->fd, chunk, sizeof(chunk)) : -1;
-
-    if (got > 0)
-        buf_append(into, chunk, (size_t)got);
-    if (got == 0)
-        from->fd = -1;
-    return got > 0;
-}
-
 static void keep_tail(struct buf *errors)
 {
     if (errors->len <= ERRORS_KEPT)
@@ -84,83 +43,92 @@ static void keep_tail(struct buf *errors)
     errors->len = ERRORS_KEPT;
 }
 
-/* `ready` is the side that last blocked the relay. If splice() still would block, poll the other side instead. */
-static void relay_some(const struct subprocess *p, struct relay *relay, struct pollfd *ready)
+/* If splice() would block although one side is ready, the other side is polled next. */
+static void relay_input(struct run *r)
 {
-    ssize_t moved = splice(STDIN_FILENO, NULL, relay->pipe[1], NULL,
-                           SUBPROCESS_PACE_BYTES - relay->bytes, SPLICE_F_NONBLOCK);
+    ssize_t moved = splice(STDIN_FILENO, NULL, r->relay[1], NULL,
+                           SUBPROCESS_PACE_BYTES - r->relayed_bytes, SPLICE_F_NONBLOCK);
 
     if (moved > 0) {
-        relay->bytes = (relay->bytes + (size_t)moved) % SUBPROCESS_PACE_BYTES;
-        if (relay->bytes == 0)
-            p->pace(p->arg);
+        r->relayed_bytes = (r->relayed_bytes + (size_t)moved) % SUBPROCESS_PACE_BYTES;
+        if (r->relayed_bytes == 0)
+            r->program->pace(r->program->arg);
     } else if (moved < 0 && (errno == EAGAIN || errno == EINTR)) {
-        *ready = ready->fd == STDIN_FILENO
-                     ? (struct pollfd){.fd = relay->pipe[1], .events = POLLOUT}
-                     : (struct pollfd){.fd = STDIN_FILENO, .events = POLLIN};
+        r->blocked = r->blocked.fd == STDIN_FILENO
+                         ? (struct pollfd){.fd = r->relay[1], .events = POLLOUT}
+                         : (struct pollfd){.fd = STDIN_FILENO, .events = POLLIN};
     } else {
-        close(relay->pipe[1]);
-        relay->pipe[1] = ready->fd = -1;
+        close(r->relay[1]);
+        r->relay[1] = r->blocked.fd = -1;
     }
 }
 
-/* Waits for the program's exit, not for EOF, because its descendants may keep the pipes open. */
-static int collect_output(const struct subprocess *p, pid_t pid, struct pollfd fds[POLLED],
-                          struct buf texts[STREAMS], struct relay *relay)
+static bool handle_progress(void *arg)
 {
-    kith_time until_us = p->timeout_us ? clock_now_us() + p->timeout_us : KITH_NEVER;
-    size_t output_max = p->output_max ? p->output_max : OUTPUT_MAX;
-    bool exited = false, more = false;
-    int status = 0;
+    struct run *r = arg;
 
-    while (texts[OUTPUT].len <= output_max && (!exited || more) && clock_now_us() < until_us) {
-        if (!exited && poll(fds, POLLED, EXIT_CHECK_MS) > 0 && p->pace && fds[INPUT].revents)
-            relay_some(p, relay, &fds[INPUT]);
-        exited = exited || waitpid(pid, &status, WNOHANG) == pid;
-        more = read_some(&fds[OUTPUT], &texts[OUTPUT]);
-        more = read_some(&fds[ERRORS], &texts[ERRORS]) || more;
-        keep_tail(&texts[ERRORS]);
-    }
-    if (!exited && kill(pid, SIGKILL) == 0)
-        waitpid(pid, NULL, 0);
-    if (texts[OUTPUT].len > output_max)
+    if (r->blocked.revents)
+        relay_input(r);
+    keep_tail(&r->errors);
+    return true;
+}
+
+static struct spawn_result run_program(struct run *r)
+{
+    const struct subprocess *p = r->program;
+
+    if (p->pace && pipe2(r->relay, O_CLOEXEC) != 0)
+        return (struct spawn_result){errno, -1};
+    int input = p->pace ? r->relay[0] : p->input;
+    struct spawn_plan plan = {
+        .argv = p->argv,
+        .env = p->env,
+        .cwd = p->cwd,
+        .fds = {input ? input : SPAWN_INHERIT, p->passes_output ? SPAWN_INHERIT : SPAWN_PIPE,
+                SPAWN_ERROR_PIPE, STDIN_FILENO, STDOUT_FILENO},
+        .fds_n = p->keeps_streams ? 5 : 3,
+        .death_signal = SIGKILL,
+        .before_exec = limit_writes,
+        .arg = p,
+    };
+    struct spawn_monitor monitor = {
+        .output = &r->output,
+        .errors = &r->errors,
+        .output_max = p->output_max ? p->output_max : OUTPUT_MAX,
+        .timeout_us = p->timeout_us,
+        .on_progress = handle_progress,
+        .arg = r,
+        .wake = p->pace ? &r->blocked : NULL,
+    };
+
+    return spawn_run_monitored(&plan, &monitor);
+}
+
+static int convert_result(struct spawn_result result, struct buf *errors)
+{
+    if (!result.error)
+        return WIFEXITED(result.status) ? WEXITSTATUS(result.status)
+                                        : 128 + WTERMSIG(result.status);
+    if (result.error == EFBIG)
         return SUBPROCESS_OVERFLOW;
-    if (!exited)
+    if (result.error == ETIMEDOUT)
         return SUBPROCESS_TIMED_OUT;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+    buf_printf(errors, "cannot start it: %s", strerror(result.error));
+    return 1;
 }
 
 int subprocess_run(struct subprocess *p, struct arena *mem)
 {
-    int pipes[STREAMS][2] = {{-1, -1}, {-1, -1}};
-    struct relay relay = {.pipe = {-1, -1}};
-    struct pollfd fds[POLLED];
-    struct buf texts[STREAMS] = {{0}};
-    struct process child = {.pidfd = -1};
-    pid_t pid = -1;
-    int error = start_subprocess(&pid, p, pipes, &relay);
+    struct run r = {
+        .program = p, .relay = {-1, -1}, .blocked = {.fd = STDIN_FILENO, .events = POLLIN}};
 
-    if (error)
-        buf_printf(&texts[ERRORS], "cannot start it: %s", strerror(error));
-    else
-        (void)process_open(&child, pid, /* start_time= */ 0);
-    for (int i = 0; i < STREAMS; i++) {
-        close(pipes[i][1]);
-        fcntl(pipes[i][0], F_SETFL, O_NONBLOCK);
-        fds[i] = (struct pollfd){.fd = pipes[i][0], .events = POLLIN};
-    }
-    fds[EXIT] = (struct pollfd){.fd = child.pidfd, .events = POLLIN};
-    fds[INPUT] = (struct pollfd){.fd = p->pace ? STDIN_FILENO : -1, .events = POLLIN};
-    p->status = error ? 1 : collect_output(p, pid, fds, texts, &relay);
-    p->output = arena_bytes(mem, buf_bytes(&texts[OUTPUT]));
-    p->errors = arena_str(mem, buf_bytes(&texts[ERRORS]));
-    process_close(&child);
-    close(relay.pipe[0]);
-    close(relay.pipe[1]);
-    for (int i = 0; i < STREAMS; i++) {
-        close(pipes[i][0]);
-        buf_deinit(&texts[i]);
-    }
+    p->status = convert_result(run_program(&r), &r.errors);
+    p->output = arena_bytes(mem, buf_bytes(&r.output));
+    p->errors = arena_str(mem, buf_bytes(&r.errors));
+    close(r.relay[0]);
+    close(r.relay[1]);
+    buf_deinit(&r.output);
+    buf_deinit(&r.errors);
     return p->status;
 }
 
@@ -185,15 +153,4 @@ const char *subprocess_reason(const struct subprocess *p, struct arena *mem)
         return arena_printf(mem, "%s is not installed on this host: apt install %s", name,
                             strstr(name, "btrfs") ? "btrfs-progs" : name);
     return arena_printf(mem, "exit status %d", p->status);
-}
-
-int subprocess_create_memfd(struct bytes content)
-{
-    int fd = memfd_create("kith-backup", MFD_CLOEXEC);
-
-    if (fd < 0 || (fchmod(fd, 0600) == 0 && (!content.len || pwrite(fd, content.data, content.len,
-                                                                    0) == (ssize_t)content.len)))
-        return fd;
-    close(fd);
-    return -1;
 }

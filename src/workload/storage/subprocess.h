@@ -37,7 +37,4 @@ int subprocess_run(struct subprocess *p, struct arena *mem);
 /* Describes a failure, by the last line of standard error or else by the status. Allocated in `mem`. */
 const char *subprocess_reason(const struct subprocess *p, struct arena *mem);
 
-/* Returns a close-on-exec memfd with this content and mode 0600, positioned at its start, or -1 with errno. */
-int subprocess_create_memfd(struct bytes content);
-
 #endif

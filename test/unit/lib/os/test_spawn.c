@@ -171,6 +171,52 @@ static void a_program_is_killed_at_a_limit(void **state)
     buf_deinit(&out);
 }
 
+static bool has_no_errors(void *errors)
+{
+    return ((struct buf *)errors)->len == 0;
+}
+
+static void a_monitor_separates_streams_and_can_cancel(void **state)
+{
+    (void)state;
+    struct buf out = {0}, errors = {0};
+    struct spawn_plan plan = {.argv =
+                                  SHELL("head -c 300000 /dev/zero; echo bad >&2; exec sleep 100"),
+                              .fds = {SPAWN_NULL, SPAWN_PIPE, SPAWN_ERROR_PIPE},
+                              .fds_n = 3};
+    struct spawn_monitor monitor = {
+        .output = &out, .errors = &errors, .on_progress = has_no_errors, .arg = &errors};
+
+    assert_int_equal(spawn_run_monitored(&plan, &monitor).error, ECANCELED);
+    assert_string_equal(buf_cstr(&errors), "bad\n");
+    buf_reset(&out);
+    plan.argv = SHELL("head -c 300000 /dev/zero");
+    monitor.on_progress = NULL;
+    assert_int_equal(spawn_run_monitored(&plan, &monitor).status, 0);
+    assert_int_equal(out.len, 300000);
+    buf_deinit(&out);
+    buf_deinit(&errors);
+}
+
+/* cat keeps the output open until the test closes its input. */
+static void a_descendant_does_not_delay_the_result(void **state)
+{
+    (void)state;
+    struct buf out = {0};
+    int ends[2];
+
+    assert_int_equal(pipe2(ends, O_CLOEXEC), 0);
+    struct spawn_plan plan = {.argv = SHELL("cat <&3 & echo done"),
+                              .fds = {SPAWN_NULL, SPAWN_PIPE, SPAWN_NULL, ends[0]},
+                              .fds_n = 4};
+
+    assert_int_equal(spawn_capture(&out, &plan, SIZE_MAX, LONG_US).status, 0);
+    assert_string_equal(buf_cstr(&out), "done\n");
+    close(ends[0]);
+    close(ends[1]);
+    buf_deinit(&out);
+}
+
 /* The program holds a pipe open for as long as it lives. */
 static void a_child_dies_with_its_parent(void **state)
 {
@@ -205,6 +251,8 @@ int main(void)
         cmocka_unit_test(descriptors_may_overlap),
         cmocka_unit_test(failures_are_reported),
         cmocka_unit_test(a_program_is_killed_at_a_limit),
+        cmocka_unit_test(a_monitor_separates_streams_and_can_cancel),
+        cmocka_unit_test(a_descendant_does_not_delay_the_result),
         cmocka_unit_test(a_child_dies_with_its_parent),
     };
 
