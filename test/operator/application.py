@@ -24,7 +24,8 @@ from typing import Any
 PORT = 8000
 TIMEOUT_S = 3
 SHUTDOWN_S = 1.5  # a database writes a checkpoint before it exits
-MIGRATION_S = {"good": 1, "slow": 20, "failing": 4}
+BACKFILL_BATCHES = 100
+MIGRATION_S = {"backfill": 0, "good": 1, "slow": 20, "failing": 4}
 ROLE = os.environ["APP_ROLE"]
 RELEASE = json.loads(Path("/app/release.json").read_text())
 
@@ -130,6 +131,9 @@ def migrate() -> None:
     time.sleep(MIGRATION_S[kind])
     if kind == "failing":
         sys.exit("the column exists already")
+    for _ in range(BACKFILL_BATCHES if kind == "backfill" else 0):  # it needs the database throughout
+        query_orders("SELECT 1")
+        time.sleep(0.1)
     query_orders(f"ALTER TABLE orders ADD COLUMN IF NOT EXISTS added_by_{RELEASE['number']} int")
 
 

@@ -49,8 +49,10 @@ def follow_remedies(world: World) -> None:
 def check_ledgers(world: World) -> None:
     excuse_reported_losses(world)
     for store, ledger in world.ledgers.items():
+        emptied = "yes" if all(loss.emptied for loss in ledger.losses) else "no"
         if lost := ledger.take_unexcused():
-            world.violate("lost-write", store, f"{len(lost)} acknowledged writes are missing, from number {lost[0]} to {lost[-1]}")
+            world.violate("lost-write", store, f"{len(lost)} acknowledged writes are missing, from number {lost[0]} to {lost[-1]}",
+                          f"emptied={emptied}")
 
 
 def disagreement(world: World) -> str:

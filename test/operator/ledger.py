@@ -19,6 +19,7 @@ class Excuse:
 class Loss:
     noticed: float
     writes: dict[int, float]
+    emptied: bool  # no earlier write of the ledger remained
 
 
 class Ledger:
@@ -37,7 +38,7 @@ class Ledger:
             for n in missing:
                 del self.acknowledged[n]
             if missing:
-                self.losses.append(Loss(received, missing))
+                self.losses.append(Loss(received, missing, all(at > max(missing.values()) for at in self.acknowledged.values())))
             self.acknowledged[number] = received
             self.total += 1
 

@@ -160,7 +160,8 @@ class World:
         if status == TIMED_OUT:
             self.violate("stuck", subject, f"it ignores its timeout: {output[-600:]}")
         elif status > 0 and now() - began > SILENCE_S and not set(REASON.findall(output)) - set(words):
-            self.violate("stuck", subject, f"it waited without naming a reason: {output}")
+            roles = [role for role in ("db", "worker", "migrate") if (host := self.last_server_of(role)) and host.name in words]
+            self.violate("stuck", subject, f"it waited without naming a reason: {output}", *(f"host-of={role}" for role in roles))
         elif outcome.undisturbed and not may_fail:
             self.violate("failed", subject, "\n".join(output.splitlines()[-6:]))
         return outcome
