@@ -132,7 +132,7 @@ def migrate() -> None:
     if kind == "failing":
         sys.exit("the column exists already")
     for _ in range(BACKFILL_BATCHES if kind == "backfill" else 0):  # it needs the database throughout
-        query_orders("SELECT 1")
+        query_orders()
         time.sleep(0.1)
     query_orders(f"ALTER TABLE orders ADD COLUMN IF NOT EXISTS added_by_{RELEASE['number']} int")
 

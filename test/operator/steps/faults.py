@@ -63,6 +63,8 @@ def repair(world: World) -> None:
             server.power_off(sync=True)
         if not server.init:
             server.power_on()
+        if "break-proxy" in server.faults:
+            server.shell(f"umount --lazy {world.directory}/haproxy")
         if "fill-disk" in server.faults:
             server.free_disks()
         if server.daemon and server.daemon.poll() is not None:
@@ -126,6 +128,13 @@ def partition(world: World, where: str) -> None:
 def block_tunnel(world: World, where: str) -> None:
     break_server(world, where, "block-tunnel")
     apply_network_faults(world.servers)
+
+
+@step("network", ("db", "web", "other"), lasts=True)
+def break_proxy(world: World, where: str) -> None:
+    """HAProxy crashes and cannot start again, as after a broken package upgrade."""
+    break_server(world, where, "break-proxy").shell(f"""mount --bind /bin/false {world.directory}/haproxy
+        for pid in $(ps -o pid= -C haproxy); do kill -KILL $pid || :; done""")
 
 
 @step("disk", SERVERS, lasts=True)

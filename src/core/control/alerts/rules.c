@@ -10,6 +10,8 @@
 #define SCALE     1000ull /* counts, percentages and milliseconds are in thousandths */
 #define DAY_MS    (24ull * 3600 * 1000)
 #define MINUTE_MS (60u * 1000)
+/* `kith status` learns of another host's proxy and tunnel from alerts, and has to report an outage within 30 s. */
+#define OUTAGE_MS 10000u
 
 /* The built-in rules. `when` is the condition as users see it, and `says` is the alert's message. */
 static const struct alert_rule defaults[] = {
@@ -117,8 +119,8 @@ static const struct alert_rule defaults[] = {
          "The host stays in the cluster and refuses changes until the disk recovers: see `dmesg` there.")},
     {.name = TEXT("mesh-out"),
      .series = TEXT("kith/mesh_out"),
-     .when = TEXT("kith/mesh_out > 0 for 30s"),
-     .for_ms = MINUTE_MS / 2,
+     .when = TEXT("kith/mesh_out > 0 for 10s"),
+     .for_ms = OUTAGE_MS,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says =
          TEXT("the mesh of {subject} is down: nothing on that host can reach a service through it"),
@@ -126,8 +128,8 @@ static const struct alert_rule defaults[] = {
          TEXT("`kith why SERVICE -a {subject}` shows the reason, for any service with `mesh:`.")},
     {.name = TEXT("network-out"),
      .series = TEXT("kith/network_out"),
-     .when = TEXT("kith/network_out > 0 for 30s"),
-     .for_ms = MINUTE_MS / 2,
+     .when = TEXT("kith/network_out > 0 for 10s"),
+     .for_ms = OUTAGE_MS,
      .severity = ALERT_SEVERITY_CRITICAL,
      .says = TEXT("private networks do not work on {subject}"),
      .advice = TEXT("The log of its kithd has the cause and the remedy.")},

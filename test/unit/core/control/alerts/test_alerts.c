@@ -643,9 +643,9 @@ static void test_broken_mesh_raises_an_alert(void **state)
     struct arena mem = {0};
 
     say_of_mesh(w, 1, (struct mesh_status){.problem = bytes_str("HAProxy did not start")});
-    pass(w, 20 * KITH_SEC);
+    pass(w, 8 * KITH_SEC);
     assert_int_equal(count(w, 0), 0);
-    until(w, count(w, 0) == 1, 30 * KITH_SEC);
+    until(w, count(w, 0) == 1, 15 * KITH_SEC);
     listed(w, 2, /* all= */ false, &first, &mem);
     assert_true(bytes_equal_str(first.rule, "mesh-out"));
     say_of_mesh(w, 1, (struct mesh_status){0});
