@@ -284,6 +284,7 @@ static void handle_get_client_secret(struct access_call *a, const void *request)
 
 /* ---- dispatch ---- */
 
+/* A request with `needs_cluster` is refused until this host has joined a cluster whose members all support roles. */
 static const struct {
     enum wire_kind kind;
     bool writes;

@@ -18,8 +18,9 @@
 /* Returns false if the frame is not one of these requests. */
 bool access_receive(struct context *c, struct turn *t, const struct incoming *in);
 
-/* -- shared by the request handlers -- */
+/* ---- shared by the request handlers ---- */
 
+/* One request that is being handled. `mem` is freed when its handler returns. */
 struct access_call {
     struct context *context;
     struct turn *turn;

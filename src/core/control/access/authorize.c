@@ -133,6 +133,8 @@ static void record_verdict(const struct admission *adm, const struct access_rule
     record_decision(adm->control, adm->turn, adm->in, &decision);
 }
 
+/* Refuses the request because the caller lacks `need`. The message omits the name of an owner that the caller may
+ * not see. Always returns false. */
 static bool refuse_permission(const struct admission *adm, const struct access_rule *need,
                               const struct need_cause *cause,
                               const struct authority_verdict *verdict)
@@ -285,6 +287,8 @@ static bool is_blocked_by_audit(const struct admission *adm)
     return audit_is_full(a) && recording_is_audited(a, kind) && kind != WIRE_PUT_AUDIT_SETTINGS;
 }
 
+/* Checks the required permissions and the quotas, and records the decision for a change. Returns false after sending
+ * an error response. */
 static bool check_permissions(const struct admission *adm, struct needs *n, bool changes)
 {
     struct authority_verdict first = {.allowed = true}, verdict;

@@ -35,7 +35,7 @@ struct authorizer { /* zero-initialize before use */
 };
 
 void authorizer_deinit(struct authorizer *auth);
-/* Loads the stored rows into the rolebook. */
+/* Loads the stored rows into the in-memory index of roles, tokens and logins (struct rolebook). */
 void authorizer_start(struct control *c, const struct turn *t);
 /* Applies a changed row of one of the rolebook's tables. */
 void authorizer_on_row(struct control *c, const struct turn *t, const struct row *row);

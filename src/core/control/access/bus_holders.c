@@ -10,7 +10,7 @@
 /* A holder's `named` objects are the topics and streams that it has explicitly asked to use. */
 #define NAMED_MAX BUS_HOLDER_ROW_NAMED_MAX_ITEMS
 
-/* A token holder as a user of the bus servers. */
+/* The bus user of one token. `revision` identifies its permissions. */
 struct holder {
     struct bus_user user;
     struct bytes revision;

@@ -1,10 +1,10 @@
 #ifndef KITH_CONTROL_BUS_HOLDERS_H
 #define KITH_CONTROL_BUS_HOLDERS_H
 /*
- * Holders of bearer tokens as users of the message bus. Each holder is a separate user. Its key derives from the ring
- * secret (shared by all hosts) and the token's hash, and its permissions from its roles (core/auth/bus_permissions.h).
- * When the permissions change, the servers reload their accounts and drop the connections and subscriptions that are no
- * longer allowed.
+ * Lets clients with a bearer token (token holders) use the message bus, which is NATS. Each token is a separate NATS
+ * user. The user's key derives from the ring secret (shared by all hosts) and the token's hash, and its permissions
+ * from the token's roles (core/auth/bus_permissions.h). When the permissions change, the servers reload their accounts
+ * and drop the connections and subscriptions that are no longer allowed.
  *
  * Servers know only the tokens that have requested their key (table bus_holder): most tokens never use the bus, and
  * each change makes all servers reload their configuration.

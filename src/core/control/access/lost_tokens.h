@@ -1,9 +1,12 @@
 #ifndef KITH_CONTROL_LOST_TOKENS_H
 #define KITH_CONTROL_LOST_TOKENS_H
 /*
- * A lost (unreachable) host cannot revoke the tokens of its instances (host/app_token.h). So every other host suspends
- * the tokens of its instances that were replaced or removed. Nothing is written: the lost host may only be partitioned,
- * and when it returns, its own rows show what runs there.
+ * Suspends orphaned instance tokens. A host issues API tokens to its instances (host/app_token.h), and cannot revoke
+ * them while it is unreachable. So every other host stops accepting the token of such an instance once the instance has
+ * been replaced or removed.
+ *
+ * The suspension is only in memory: the unreachable host may just be partitioned, and when it returns, its own rows
+ * show what runs there.
  */
 #include "core/state/turn.h"
 

@@ -1,5 +1,10 @@
-/* The permissions required for networks, ports, ingress names and addresses. A stack is a group of services that are
- * deployed together. NEED_ALL(RUN, NODE) requires `run` on all hosts. */
+/*
+ * Computes the permissions required for networks, ports, ingress names and addresses (see required_permissions.h).
+ * Each function appends to the list `n`, which the authorizer checks afterwards.
+ *
+ * A stack is a group of services that are deployed together. NEED_ALL(RUN, NODE) requires the `run` permission on
+ * all hosts, and guards whatever gives access to a host itself.
+ */
 #include "core/control/access/required_permissions.h"
 
 #include "core/control/catalog/service_status.h"
@@ -264,6 +269,8 @@ static bool is_checked_on_connect(const struct needs *n, struct bytes host)
            ipv4_parse(&address, host) && ipaddr_scope(host) == IPADDR_LOOPBACK;
 }
 
+/* Checks the URL's host. A URL that is not HTTP or HTTPS, or whose host is ambiguous because of several @ signs,
+ * requires `run` on all hosts. */
 void needs_add_url(struct needs *n, struct bytes url)
 {
     size_t from = bytes_starts(url, bytes_str("http://"))    ? 7

@@ -1,5 +1,10 @@
-/* A service must not get access that the caller who applies it lacks. proto/service.toml declares which kind of
- * permission each field needs, and require_for_value() implements each kind. */
+/*
+ * Computes the permissions required to apply a service specification (see required_permissions.h). A service must
+ * not get access that the caller who applies it lacks. proto/service.toml declares which kind of permission each
+ * field needs (WIRE_NEEDS_*), and require_for_value() implements each kind.
+ *
+ * A stack is a group of services that are deployed together.
+ */
 #include "core/control/access/required_permissions.h"
 
 #include "core/control/catalog/spec_fields.h"

@@ -153,6 +153,7 @@ static void write_lines(struct recording *r, struct audit *a, struct turn *t)
 
 /* ---- fields from the request ---- */
 
+/* The describe_*() functions add a request's objects and details to the recorder's current entry. */
 struct description {
     struct recording *recording;
     bool is_local; /* the caller is the daemon itself or the owner of its socket */

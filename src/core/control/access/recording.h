@@ -22,6 +22,7 @@ struct recording {    /* zero-initialize before use */
     struct bytes *objects;
     /* The number of objects, and how many leading ones come from required permissions. */
     uint32_t objects_n, needed_n;
+    /* Identify the response to the request among the step's effects, from index `first_effect` on. */
     uint64_t route, correlation;
     size_t first_effect;
     struct arena mem;

@@ -1,9 +1,11 @@
 #ifndef KITH_CONTROL_REQUIRED_PERMISSIONS_H
 #define KITH_CONTROL_REQUIRED_PERMISSIONS_H
 /*
- * The permissions that each request needs, and on which objects. The `permission` of a message in proto/
- * declares them, or names a function of this module that derives them from the request. A message that users cannot
- * send has no declaration, and needs every permission.
+ * Computes the permissions that a request requires. A need is one required permission on one object, such as `run` on
+ * the service web. This module collects the needs in a list, and authorize.c checks them against the caller's roles.
+ *
+ * The `permission` of a message in proto/ declares its needs, or names a function of this module that derives them from
+ * the request. A message that users cannot send has no declaration, and needs every permission.
  *
  * A list request needs no permission if its response is filtered (core/auth/response_filter.h).
  */
@@ -45,7 +47,7 @@ enum needs_result needs_collect(struct needs *n, const struct incoming *in, stru
 /* The name prefix of Kith's own services, which get credentials for the whole message bus. */
 #define SYSTEM_SERVICE_PREFIX "kith-"
 
-/* These expect a `struct needs *n` in scope. */
+/* Require a permission on one named object, or on all objects of a kind. Both expect a `struct needs *n` in scope. */
 #define NEED(right, kind, name)                                                                    \
     needs_add(n, ACCESS_RIGHT_##right, authority_object(OBJECT_KIND_##kind, name))
 #define NEED_ALL(right, kind)                                                                      \
@@ -64,8 +66,9 @@ void needs_add_rollback(struct needs *n, struct bytes service, const struct ulid
 void needs_add_pushed_image(struct needs *n, struct bytes reference);
 void needs_add_bus_key(struct needs *n, const struct service_spec *spec);
 void needs_add_volume(struct needs *n, struct bytes name, struct bytes own_stack);
-/* For a name that starts with `stack` and the separator: requires `run` on each stack with a longer name that is
- * also a prefix of `name`. */
+/* Stack names may be prefixes of each other: "shop-eu-web" could belong to the stack "shop" or "shop-eu". For a
+ * `name` that starts with `stack` and the separator, requires `run` on each such existing stack with a longer name
+ * than `stack`. */
 void needs_add_longer_stacks(struct needs *n, struct bytes stack, struct bytes name,
                              char separator);
 

@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_SUBSCRIPTIONS_H
 #define KITH_CONTROL_SUBSCRIPTIONS_H
 /*
- * Subscriptions that were made with a token. Messages keep arriving for as long as a lease lasts, without a request
- * that could be refused. So these subscriptions are authorized again whenever the rolebook changes, and once a second
- * for tokens that expire.
+ * Tracks the pub/sub subscriptions that were made with a token, in order to end them when the token loses its
+ * permission. A subscriber keeps receiving messages until its lease expires, without sending a request that could be
+ * refused. So these subscriptions are authorized again whenever a role or token changes, and once a second for tokens
+ * that expire.
  */
 #include "core/auth/rolebook.h"
 #include "core/state/turn.h"

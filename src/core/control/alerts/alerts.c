@@ -217,6 +217,7 @@ static uint32_t new_alert_quota(const struct pass *pass)
     return part ? part : 1;
 }
 
+/* Raises the newly firing alerts of one severity while the quota lasts. Returns how many did not fit. */
 static uint32_t raise_alerts(const struct pass *pass, enum alert_severity severity, uint32_t *left)
 {
     uint32_t overflow = 0;

@@ -118,7 +118,7 @@ static void track_durations(struct evaluator *e, struct findings *found, kith_ti
     e->count = found->count;
 }
 
-/* Keeps one finding per id. Duplicates occur only if a faulty application reports a series twice. */
+/* Keeps one match per id. Duplicates occur only if a faulty application reports a series twice. */
 static void drop_duplicates(struct findings *f)
 {
     uint32_t kept = 0;

@@ -1,14 +1,14 @@
 #ifndef KITH_CONTROL_EVALUATOR_H
 #define KITH_CONTROL_EVALUATOR_H
 /*
- * Evaluates alert rules against metrics, and tracks how long each condition has held. Pure: the same metrics at the
- * same times give the same findings, in the same order.
+ * Evaluates alert rules against metrics, and tracks how long each condition has held, like the `for` clause of
+ * Prometheus. Pure: the same metrics at the same times give the same matches, in the same order.
  *
  * A missing series matches no rule: its subject is gone. A series whose value is unknown keeps its previous state.
  * Durations count from when this host first saw the condition, so they start again after a restart.
  *
- * An alert that is active when this host starts to evaluate it, after a start or a takeover, stays active while its
- * value is unknown, and is not resolved before EVALUATOR_GRACE has passed.
+ * An alert is adopted if it is already active when this host starts to evaluate it, after a start or a takeover from
+ * another host. It stays active while its value is unknown, and is not resolved before EVALUATOR_GRACE has passed.
  */
 #include "core/wire/gen/alert.h"
 #include "core/wire/wire_metric.h"
@@ -42,10 +42,10 @@ void evaluator_deinit(struct evaluator *e);
 
 /* Call before each step, with the sorted ids of the active alerts that this host evaluates. */
 void evaluator_adopt(struct evaluator *e, const uint64_t *active, uint32_t n, kith_time now_us);
-/* Returns whether an alert without a finding may be resolved: it was not adopted within EVALUATOR_GRACE. */
+/* Returns whether an alert whose rule no longer matches may be resolved: it was not adopted within EVALUATOR_GRACE. */
 bool evaluator_can_resolve(const struct evaluator *e, uint64_t id, kith_time now_us);
 
-/* Returns the current findings, sorted by id, in `mem`. They point into `rules` and `metrics`. `node` is the host
+/* Returns the current matches, sorted by id, in `mem`. They point into `rules` and `metrics`. `node` is the host
  * that the per-host metrics belong to. */
 const struct finding *evaluator_step(struct evaluator *e, const struct alert_rule *rules,
                                      uint32_t rules_n, const struct metric_value *metrics,

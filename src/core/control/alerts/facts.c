@@ -21,8 +21,9 @@
 
 #include <string.h>
 
-#define ONE                1000u /* counts are in thousandths */
-#define PER_SERVICE        11u   /* maximum number of metrics, as for the next three */
+#define ONE 1000u /* the value 1; metric values are in thousandths */
+/* These four are the maximum numbers of derived metrics, for sizing the result array. */
+#define PER_SERVICE        11u
 #define PER_DAEMON         8u
 #define PER_VOLUME         3u
 #define PER_BUS            1u
@@ -81,7 +82,6 @@ struct metric_batch {
     struct arena *mem;
 };
 
-/* `enum figure_unit` is the unit of a metric. */
 static void add_metric(struct metric_batch *out, const char *series, uint64_t value,
                        enum figure_unit unit)
 {
@@ -235,6 +235,7 @@ static void collect_shared_users(struct metric_batch *out, const struct context 
     }
 }
 
+/* Reports an unfinished `kith messages grow`, which expands the bus from one server to three. */
 static void collect_bus_growth(struct metric_batch *out, const struct catalog *c,
                                const struct state *state)
 {
@@ -279,6 +280,7 @@ static void collect_members(struct metric_batch *out, const struct catalog *c)
     }
 }
 
+/* Reports the hosts whose audit log was recently found to have lost lines. */
 static void collect_audit_breaks(struct metric_batch *out, const struct context *c,
                                  const struct turn *t)
 {

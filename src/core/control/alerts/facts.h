@@ -1,9 +1,12 @@
 #ifndef KITH_CONTROL_ALERT_FACTS_H
 #define KITH_CONTROL_ALERT_FACTS_H
 /*
- * The inputs of alert rules: this host's metrics from its history, and the state of members and services. One host
- * evaluates that state for the cluster: a service's coordinator, or for members and everything else the coordinator of
- * the zero id (placement/place.h). The host of one bus server evaluates queues and streams (catalog/bus_series.h).
+ * Collects the metrics that alert rules are evaluated against: this host's own measurements, and metrics derived from
+ * the state of members and services.
+ *
+ * Each cluster-wide series is evaluated by one host. A service's series belong to its coordinator, the host that is
+ * elected by the service's id to schedule it (placement/place.h). Queues and streams belong to the host of one message
+ * bus server (catalog/bus_series.h). Members and everything else belong to the coordinator elected for the all-zero id.
  */
 #include "core/control/common/context.h"
 #include "core/wire/wire_metric.h"

@@ -221,6 +221,7 @@ static bool is_recorded(const struct turn *t, struct bytes receiver,
     return recorded;
 }
 
+/* Rewrites the delivery records that a concurrent write by another sender has overwritten. */
 static void restore_records(struct receiver *r, const struct rule_set *rules, struct turn *t)
 {
     for (uint32_t i = 0; i < r->recorded.count; i++) {

@@ -1,29 +1,30 @@
 #ifndef KITH_CONTROL_RECEIVERS_H
 #define KITH_CONTROL_RECEIVERS_H
 /*
- * Sends alert notifications. For each receiver, the sender is the first live host by rendezvous hashing of both names.
- * It sends all new alerts together, after seeing them in two consecutive passes: by then it knows what other hosts have
- * sent, also after a partition. Each notification is recorded in a row, so the next sender continues where this one
- * stopped.
+ * Sends alert notifications to receivers: webhooks, mail addresses and Alertmanagers.
  *
- * A host that cannot reach the receiver records why, and passes the turn to the next one. Once all hosts have failed,
- * the pause between attempts doubles from RECEIVERS_RETRY_MIN to RECEIVERS_RETRY_MAX. An alert that stays active is
- * sent again after ALERT_ROW_TTL.
+ * One host is the sender for each receiver, chosen among the live hosts by rendezvous hashing. It sends all new alerts
+ * together, after seeing them in two consecutive evaluation passes: by then it knows what other hosts have sent, also
+ * after a partition. Each delivery is recorded in a row, so a new sender continues where the previous sender stopped.
  *
- * Alertmanager resolves an alert that is not repeated. So it gets its firing alerts every RECEIVERS_RESEND, and an
- * acknowledgement or a silence only holds back an alert that it does not have yet.
+ * A host that cannot reach the receiver records why, and the next host becomes the sender. Once all hosts have failed,
+ * the pause between attempts doubles from NOTIFIER_RETRY_MIN to NOTIFIER_RETRY_MAX. An alert that stays active is sent
+ * again after ALERT_ROW_TTL.
  *
- * The senders for different receivers share an alert's row, and of two concurrent writes one is lost. So for
- * RECEIVERS_RECHECK a sender looks for its record in each pass, and writes it again if it is gone.
+ * Alertmanager resolves an alert that is not repeated. So it gets its firing alerts every NOTIFIER_RESEND, and an
+ * acknowledgement or a silence only holds back an alert that Alertmanager does not have yet.
  *
- * When a dead host returns, new alerts wait for RECEIVERS_DELAY, so that those which the end of a partition has
- * outdated can resolve first. That happens at most once in RECEIVERS_DELAY_GAP, or a flapping host would block them.
+ * The senders for different receivers share an alert's delivery row, and of two concurrent writes one is lost. So for
+ * NOTIFIER_RECHECK a sender checks its record in each pass, and writes the record again if it is gone.
  *
- * A host without a majority may be the isolated one, and then reaches the receiver only as the partition ends. So it
- * first sends the alerts about itself, such as no-majority, and the others RECEIVERS_DELAY after their delivery.
+ * When a dead host returns, new alerts wait for NOTIFIER_DELAY, so that alerts outdated by the end of a partition can
+ * resolve first. That happens at most once in NOTIFIER_DELAY_GAP, or a flapping host would block all new alerts.
  *
- * Each side of a partition that reaches the receiver sends once. If a sender exits between the receiver's response and
- * its own disk write, the next one sends the notification again.
+ * A host without a majority may itself be isolated, and then reaches the receiver only as the partition ends. So it
+ * first sends the per-host alerts, such as no-majority, and the others NOTIFIER_DELAY after that delivery.
+ *
+ * Duplicates are possible: each side of a partition that reaches the receiver sends once. If a sender exits between the
+ * receiver's response and its own disk write, the next sender repeats the notification.
  */
 #include "core/state/turn.h"
 #include "core/wire/gen/alert.h"
@@ -54,13 +55,13 @@ struct notification_list {
 
 struct receiver {
     struct notification_list seen;     /* notifications that were due in the previous pass */
-    struct notification_list sent;     /* in flight while `request_id` is not 0 */
+    struct notification_list sent;     /* being sent while `request_id` is not 0 */
     struct notification_list recorded; /* delivered by this host, and checked until recheck_us */
     kith_time recheck_us;
     struct bytes name; /* owned */
     uint64_t request_id;
     kith_time deadline_us;
-    bool host_alerts_only; /* the only new alerts in `sent` are per-host alerts */
+    bool host_alerts_only; /* the only new alerts in `in_flight` are per-host alerts */
     kith_time resend_us;   /* Alertmanager: when this host repeats the firing alerts */
 };
 

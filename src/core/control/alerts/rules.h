@@ -12,7 +12,8 @@
 struct rule_set { /* all zeros is empty; free with rules_deinit() */
     struct arena mem;
     const struct alert_rule *rules;
-    uint32_t rules_n, applied_n; /* all rules; the leading ones, which users applied */
+    /* `rules` has `rules_n` items. Users applied the first `applied_n`, and the rest are built in. */
+    uint32_t rules_n, applied_n;
     bool no_defaults;
     const struct alert_receiver *receivers;
     uint32_t receivers_n;

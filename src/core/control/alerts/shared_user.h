@@ -9,13 +9,14 @@
 
 struct teams {
     const struct rolebook *book;
-    struct bytes *roles; /* borrowed from the book */
+    struct bytes *roles; /* role names, borrowed from `rolebook` */
     uint32_t roles_n;
 };
 
 /* Returns the teams, in `mem`. There are none while some hosts are too old to give a service its own user id. */
 struct teams shared_user_find_teams(const struct catalog *c, const struct rolebook *book,
                                     struct arena *mem);
+/* Returns whether the service runs as the shared user, and one of the teams may run it. */
 bool shared_user_is_exposed(const struct teams *teams, const struct catalog *c,
                             const struct service *s);
 

@@ -10,7 +10,7 @@ struct bytes wording_subject(struct bytes series, struct bytes host, struct aren
 /* Example output: "95.2 %", "3", "12 ms", "4d", "1.5 GiB". */
 void wording_print_value(struct buf *out, uint64_t value, enum figure_unit unit);
 
-/* Sets the rule, series, subject, severity, text and advice of *ret from a finding. */
+/* Sets the rule, series, subject, severity, text and advice of *ret from a rule that matched. */
 void wording_fill(struct alert_row *ret, const struct finding *f, struct bytes host,
                   struct arena *mem);
 

@@ -39,7 +39,7 @@ struct audit {
     struct audit_chain chain;
     uint64_t line_at_start; /* number of the last line when this daemon started */
     struct buf unflushed;   /* the lines that so far exist only as local rows */
-    uint32_t flushes;       /* flushes in flight */
+    uint32_t flushes;
     bool failing;           /* the last flush failed */
     struct buf why;         /* the error of the last flush */
     kith_time flushed_us;   /* start of the last flush */
@@ -68,7 +68,7 @@ void audit_print_settings(struct buf *out, uint64_t size_bytes, uint64_t age_ms,
 
 /* Adds a line, even if auditing is off. Fills in the time and the host. */
 void audit_write(struct audit *a, struct turn *t, struct audit_entry entry);
-/* Writes the lines for the bridge traffic aggregated so far. */
+/* Writes the lines for the transfers to other clusters that have been aggregated so far. */
 void audit_write_outflow(struct audit *a, struct turn *t);
 /* Returns whether the backlog has reached AUDIT_BACKLOG, so that changes must be refused. */
 bool audit_is_full(const struct audit *a);

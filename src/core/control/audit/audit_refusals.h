@@ -1,11 +1,13 @@
 #ifndef KITH_CONTROL_AUDIT_REFUSALS_H
 #define KITH_CONTROL_AUDIT_REFUSALS_H
 /*
- * Rate-limits the refusals in the audit log. Anyone can cause a refusal, so without a limit anyone could rotate all
- * other lines out of the log. Refusals that get no line are counted, and one line a minute reports the count.
+ * Rate-limits the refused requests in the audit log. Anyone can cause a refusal, so without a limit anyone could rotate
+ * all other lines out of the log. Refusals that get no line are counted, and one summary line a minute reports the
+ * count.
  *
- * Unknown tokens get one line a minute, which is that count while they keep arriving. The same applies to each token
- * that is no longer valid. Other refusals have a rate limit, with half of its burst reserved for known callers.
+ * All unknown tokens together get one line a minute; while they keep arriving, they appear only in the summary. An
+ * expired or revoked token gets at most one line a minute. Other refusals share a token bucket, with half of its burst
+ * reserved for known callers.
  */
 #include "lib/base/bytes.h"
 #include "lib/base/token_bucket.h"

@@ -1,5 +1,6 @@
 #include "core/control/audit/outflow.h"
 
+/* The total of the outgoing transfers with the same destination, object, rule and outcome. */
 struct outflow_sum {
     TREE_ENTRY(outflow_sum) by_key;
     struct bytes cluster, place, object, rule;

@@ -1,9 +1,11 @@
 #ifndef KITH_CONTROL_OUTFLOW_H
 #define KITH_CONTROL_OUTFLOW_H
 /*
- * Records, in the audit log of the gateway that decides, what is sent to other clusters and what a residency rule
- * withholds. Thousands of messages may cross in a second, so they are aggregated: one line a minute for each object and
- * cluster. Beyond OUTFLOW_MAX objects in a minute, the remaining ones of each kind are counted together as `KIND:*`.
+ * Aggregates the data transfers to other clusters for the audit log: what was sent, and what a data residency rule
+ * withheld. The gateway host that makes the decision logs it.
+ *
+ * Thousands of messages may be sent in a second, so there is one line a minute for each object and cluster. Beyond
+ * TRANSFER_LOG_MAX objects in a minute, the remaining objects of each kind are counted together as `KIND:*`.
  */
 #include "core/audit/audit_line.h"
 #include "lib/base/arena.h"

@@ -189,7 +189,7 @@ void witness_forget(struct witness *w, struct turn *t, int64_t before_ms)
     }
 }
 
-/* ---- recent breaks ---- */
+/* ---- broken logs ---- */
 
 /* The clock of the host that found the break may be ahead. */
 bool breaks_is_recent(const struct audit_break *item, kith_time wall_us)

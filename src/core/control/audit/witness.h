@@ -40,11 +40,11 @@ struct audit_heads witness_get_heads(const struct witness *w, const struct ulid 
 /* Drops the logs whose last head arrived before `before_ms`. */
 void witness_forget(struct witness *w, struct turn *t, int64_t before_ms);
 
-/* ---- recent breaks ---- */
+/* ---- broken logs ---- */
 
 /*
- * The audit logs that were recently found to have lost lines, by a host that holds their heads (witness.h) or by their
- * own host. Every host publishes the breaks that it knows with its head, so that they reach the host that evaluates
+ * A break is the discovery that an audit log has lost lines, either by a host that holds its heads or by the log's own
+ * host. Every host publishes the recent breaks that it knows with its head, so that they reach the host that evaluates
  * alerts.
  */
 

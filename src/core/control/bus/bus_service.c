@@ -16,6 +16,7 @@
 #define SINGLE_DIR    "alone"
 #define CLUSTERED_DIR "together"
 
+/* The text of nats.conf. Kith expands the ${...} variables for each instance. */
 #define CONF(folder)                                                                               \
     "server_name: \"kith-nats-${slot}\"\n"                                                         \
     "host: \"${addr}\"\n"                                                                          \
@@ -60,6 +61,7 @@
 static const struct bytes argv[] = {
     TEXT("kith-bus"), TEXT("messages"),    TEXT("watch"), TEXT("${addr}:${port.http}"),
     TEXT("--"),       TEXT("nats-server"), TEXT("-c"),    TEXT("nats.conf")};
+/* The command line that runs the maintenance script of bus_store.h. */
 #define STORE(verb, folder)                                                                        \
     {                                                                                              \
         TEXT("sh"), TEXT(BUS_STORE_FILE), TEXT(verb), TEXT("${data}/" folder)                      \
@@ -118,6 +120,7 @@ static const uint32_t backoff_ms[] = {1000, 2000, 5000};
             .text = TEXT("http_base_path: \"" MONITOR_PATH "\"\n"), .mode = 0600                   \
         }                                                                                          \
     }
+/* Expands to one file list for each combination of listeners. The resulting tables are indexed by variant. */
 #define BY_LISTENERS(conf)                                                                         \
     FILES(conf), FILES(conf LISTENER(BUS_MQTT)), FILES(conf LISTENER(BUS_WEBSOCKET)),              \
         FILES(conf LISTENER(BUS_MQTT) LISTENER(BUS_WEBSOCKET))

@@ -17,6 +17,7 @@ struct control;
 
 struct bus_start { /* zero-initialize before use */
     uint32_t hosts;
+    /* The requested listeners and monitor setting: a mask within BUS_VARIANTS. */
     unsigned variant;
     kith_time stable_since_us;
     kith_time bridge_retry_us; /* BUS_BRIDGE is not applied again before this time */

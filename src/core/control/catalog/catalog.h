@@ -1,16 +1,16 @@
 #ifndef KITH_CONTROL_CATALOG_H
 #define KITH_CONTROL_CATALOG_H
 /*
- * The cluster state's rows about services, decoded and joined. All of control's decisions about services are based on
- * it.
+ * An in-memory, indexed view of the replicated rows about services, comparable to a Kubernetes informer cache. All of
+ * the control plane's decisions about services are based on it.
  *
  * It holds each service with its current specification and count, the placements and instances of every host, the
  * names, and the dependency graph, without the edges that would close a cycle. Every write goes through context_put(),
  * so the catalog is never behind the state. The catalog owns these structs, and frees them when their rows change.
  *
- * It decides nothing, and skips rows that it cannot decode. A changed row costs O(log rows). Each query that runs after
- * every step (which services changed, what is placed here, what refers to a name) has its own index, since 172,000
- * instances cannot be scanned each time.
+ * The catalog decides nothing, and skips rows that it cannot decode. A changed row costs O(log rows). Each query that
+ * runs after every step (which services changed, what is placed here, what refers to a name) has its own index, since
+ * 172,000 instances cannot be scanned each time.
  */
 #include "core/control/catalog/ingress_claims.h"
 #include "core/control/catalog/instances.h"
@@ -26,9 +26,12 @@
 #include "lib/base/ulid_index.h"
 #include "lib/graph/graph.h"
 
-/* Terms: a slot is one position of a service to fill. A placement assigns a slot to a host, and an instance is the
- * process or container that runs in it. A service's coordinator is the host that writes its placements. Lookups are
- * the service discovery data that this host publishes to its applications. */
+/*
+ * Terms: a slot is one replica position of a service, like a StatefulSet ordinal. A placement assigns a slot to a
+ * host, and an instance is the process or container that runs in the slot. A service's coordinator is the host that
+ * schedules it by writing its placements. Lookups are the service discovery data that this host publishes to its
+ * applications.
+ */
 struct lost;
 
 /* A service's use of a name: as its own name, as a dependency, or in an affinity rule (affinity.h). */
@@ -50,22 +53,23 @@ struct service {
     struct service_row row;
     struct service_count count;      /* from its count row */
     struct service_count spec_count; /* from its specification */
-    struct mention *mentions; /* its name and dependencies, followed by `rules_n` affinity rules */
+    /* `name_refs_n` items for its name and dependencies, then `affinity_refs_n` for its affinity rules. */
+    struct mention *mentions;
     uint16_t mentions_n, rules_n;
-    /* Instance counts that depend only on rows, so that callers can skip scanning thousands of instances. `proven`
-     * counts those that are running and not `young`, or exited successfully. `spare` counts the running ones beyond
-     * one per slot. */
+    /* Instance counts that depend only on rows, so that callers can skip scanning thousands of instances.
+     * `stable_count` counts the instances that are running and not `warming_up`, or exited successfully.
+     * `surplus_count` counts the running instances beyond one per slot. */
     uint32_t proven, spare;
     bool known : 1;        /* has a service row; otherwise only other rows refer to it */
     bool undecodable : 1;  /* its row is from a newer release, so the service is left untouched */
     bool has_count : 1;    /* has a count row */
-    bool has_verdict : 1;  /* the version in effect has a verdict (version_check.h) */
+    bool has_verdict : 1;  /* the version in effect has been marked good or bad (version_check.h) */
     bool job : 1;          /* is a job (runs.h) */
     bool autoscaled : 1;   /* has `scale:` */
     bool backed_up : 1;    /* has `backup:` */
     bool has_copies : 1;   /* has `data: {copies: N}` */
     bool networked : 1;    /* has or had a private network; control/network clears the flag */
-    bool touched : 1;      /* changed since place.h last examined it */
+    bool touched : 1;      /* changed since the scheduler last examined it */
     uint8_t coordinates;   /* caches whether this peer is its coordinator (place.h); 0 if unknown */
     uint64_t queued_round; /* 1 + the lookup_changes.h round in which it was queued; 0 if never */
     struct content *contents[2]; /* references to its service row and spec row, or NULL */
@@ -98,15 +102,16 @@ struct bus_users { /* zero-initialize before use */
 
 struct catalog {
     const struct members *members;
-    const struct lost *lost; /* lost.h; borrowed */
+    const struct lost *lost; /* borrowed */
     struct ulid self;
     struct stalled_nodes stalled;
     struct sorted_list services; /* by id; see SERVICES_FOREACH */
     struct ulid_index by_id;
     uint32_t known_n, autoscaled_n, backed_up_n,
-        with_copies_n;          /* number of services with each flag */
-    bool networked;             /* some service may have the `networked` flag */
-    struct sorted_list touched; /* services, by id */
+        /* Numbers of services with `has_row`, `autoscaled`, `has_backup` and `has_copies`. */
+        with_copies_n;
+    bool networked;             /* some service may have the `uses_network` flag */
+    struct sorted_list touched; /* the scheduler's work queue, sorted by id */
     struct sorted_list names;   /* contents of the name rows, sorted by name; see NAMES_FOREACH */
     struct sorted_list renamed; /* the names of services that were renamed */
     struct mention_tree mentions, rules;
@@ -136,7 +141,7 @@ struct catalog {
  * name. */
 #define NAMES_FOREACH(n, catalog) INSTANCES_FOREACH (n, &(catalog)->names)
 
-/* Iterates over all services by id, `known` or not. None may be added or removed meanwhile. */
+/* Iterates over all services by id, including those without `has_row`. None may be added or removed meanwhile. */
 #define SERVICES_FOREACH(s, catalog) INSTANCES_FOREACH (s, &(catalog)->services)
 
 /* For INSTANCES_FOREACH. Returns an empty list if `s` is NULL. */
@@ -162,9 +167,9 @@ void catalog_init(struct catalog *c, const struct members *members, const struct
                   struct lookup_changes *lookups);
 void catalog_deinit(struct catalog *c);
 
-/* Queues the service, so that place.h examines its due slots. */
+/* Queues the service, so that the scheduler examines its due slots (slots_due.h). */
 void catalog_touch(struct catalog *c, struct service *s);
-/* Dequeues the touched service with the lowest id above `after`, which is zero to start. Returns NULL if there is
+/* Dequeues the dirty service with the lowest id above `after`, which is zero to start. Returns NULL if there is
  * none. */
 struct service *catalog_pop_touched(struct catalog *c, const struct ulid *after);
 
@@ -185,8 +190,10 @@ void catalog_reset_coordinators(struct catalog *c);
 void catalog_on_member_changed(struct catalog *c, const struct state *state,
                                const struct ulid *node, kith_time now_us);
 
-struct service *catalog_get(const struct catalog *c, const struct ulid *id); /* `known` or not */
-/* Returns the `known` service that owns this current or previous name (references.h), or NULL. */
+/* Also returns a service without `has_row`. */
+struct service *catalog_get(const struct catalog *c, const struct ulid *id);
+/* Returns the service that owns this current or previous name (references.h), or NULL if there is none or it lacks
+ * `has_row`. */
 struct service *catalog_find(const struct catalog *c, struct bytes name);
 /* Like catalog_find(), but only by the current name. */
 struct service *catalog_find_current(const struct catalog *c, struct bytes name);

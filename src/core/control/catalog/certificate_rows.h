@@ -28,9 +28,11 @@ struct site_certificate { /* borrows from the catalog */
     struct ulid id;
     struct bytes name;
     const struct service *service;
+    /* Identifies the current ownership of the name (ingress_claims.h). */
     struct ulid name_claim;
     struct bytes author; /* as in mesh_spec */
     enum certificate_source source;
+    /* For CERTIFICATE_NONE: the reason, as a message for users. */
     const char *why_none;
     struct bytes secret;
     uint64_t version;           /* changes with `secret` and with the claim */

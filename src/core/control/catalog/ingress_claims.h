@@ -1,19 +1,21 @@
 #ifndef KITH_CONTROL_INGRESS_CLAIMS_H
 #define KITH_CONTROL_INGRESS_CLAIMS_H
 /*
- * Decides which service gets the requests for an ingress name and path. Every host computes the same result from the
- * specifications alone, whatever order they arrived in.
+ * Decides which service gets the requests for an ingress host name and path when several services ask for it. A claim
+ * is one service's request for one such route. Every host computes the same result from the specifications alone,
+ * whatever order they arrived in.
  *
- * Services that share a name by paths have the same `name_claim` (commands/spec_claims.h). The oldest `name_claim` owns
- * the name with all of its paths. Among its services, the oldest `path_claim` gets a path. Earlier releases wrote
- * neither: their claims are the oldest, and are ordered as HAProxy's rules were.
+ * A claim carries two time-ordered ids (commands/spec_claims.h). The oldest `name_claim` owns the name with all of its
+ * paths, and services that share a name by paths have the same `name_claim`. Among those services, the oldest
+ * `path_claim` gets a path. Earlier releases wrote neither id: their claims count as the oldest, and are ordered as
+ * HAProxy's rules were.
  *
  * A wildcard matches one label. A request goes to an exact name first, so a new wildcard takes over no existing name.
  * An exact name loses to a wildcard with an older `name_claim`. If the wildcard's owner permitted the name, both have
  * the same `name_claim`.
  *
- * A stopped service keeps its claim. A change costs O(log claims), and a lookup change for each service of that name,
- * or of the names that a wildcard covers.
+ * A stopped service keeps its claim. A change costs O(log claims), and a service discovery update for each service of
+ * that name, or of the names that a wildcard covers.
  */
 #include "core/wire/gen/service.h"
 #include "lib/base/arena.h"
@@ -35,7 +37,7 @@ struct ingress_claim {
     struct ulid name_claim, path_claim;
     uint32_t index;                   /* among the names of the service */
     struct bytes author, certificate; /* as in mesh_spec */
-    struct bytes rank;                /* tie-breaker between equal claims */
+    struct bytes rank;                /* orders otherwise equal claims */
     TREE_ENTRY(ingress_claim) by_route, by_service;
 };
 

@@ -1,10 +1,12 @@
 #ifndef KITH_CONTROL_INSTANCES_H
 #define KITH_CONTROL_INSTANCES_H
 /*
- * The decoded placement and instance rows of one service: where its instances should run, and which exist. Both are
- * ordered by slot, so lists built from them are the same on every host.
+ * The decoded placement and instance rows of one service.
  *
- * A slot is an ordinal, or a host if the service has one instance per host.
+ * A slot is one replica position: an ordinal as in a StatefulSet, or a host id if the service has one instance per
+ * host, like a DaemonSet. A placement assigns a slot to a host (desired state). An instance is a process or container
+ * that a host reports for a slot (actual state). Both are ordered by slot, so lists built from them are the same on
+ * every host.
  */
 #include "core/state/state.h"
 #include "core/wire/gen/service.h"
@@ -34,6 +36,7 @@ struct placement {
     TREE_ENTRY(placement) by_slot;
     TREE_ENTRY(placement) by_service; /* links the placements on this host, by service and slot */
     struct placement_row row;         /* borrows from `content` and `mem` */
+    /* The major version and the hash of its row. */
     uint64_t epoch;
     uint64_t hash;
     struct content *content; /* a reference to its row */
@@ -47,16 +50,16 @@ struct service;
 struct instance {
     struct content *content; /* a reference to its row */
     struct service *service; /* the owner */
-    /* Offsets in the row's value; spec_at is 0 if the row has no spec id. */
+    /* Offsets in the row's value; spec_offset is 0 if the row has no spec id. */
     uint16_t spec_offset, slot_offset;
     uint8_t slot_len, ports_n;
     uint8_t state; /* an enum instance_state */
     /*
      * Copied from the row.
-     * `given_up`: its host is leaving, so the slot is to be placed elsewhere.
-     * `yields`: another instance keeps the slot, and this instance is about to stop.
-     * `young`: it has no health check, and has not been up for min_up yet.
-     * `renews`: an updated instance of the slot is replacing it.
+     * `abandoned`: its host is leaving, so the slot is to be placed elsewhere.
+     * `superseded`: another instance keeps the slot, and this instance is about to stop.
+     * `warming_up`: it has no health check, and has not been up for min_up yet.
+     * `being_replaced`: an updated instance of the slot is replacing it.
      */
     bool given_up : 1, yields : 1, young : 1, renews : 1;
     /* `done`: exited on its own and is not restarted. `succeeded`: done, with exit status 0. */
@@ -85,6 +88,7 @@ static inline int placement_compare_here(const struct placement *a, const struct
     return order ? order : slot_compare(&a->slot, &b->slot);
 }
 
+/* A placement_tree holds the placements of one service, and a here_tree those on this host. */
 TREE_HEAD(placement_tree, placement);
 TREE_HEAD(here_tree, placement);
 TREE_FUNCTIONS(placement_tree, placement, by_slot, placement_compare_slot)

@@ -46,7 +46,7 @@ bool leases_on_row(struct leases *l, const struct ulid *self, const struct row *
 /* Returns the id that represents a service name in the table's keys. It never equals a service's id. */
 struct ulid leases_name_id(struct bytes name);
 bool leases_is_name_id(const struct ulid *id);
-/* Lowers expiry_us to `at_us`, unless that is 0. */
+/* Lowers next_expiry_us to `at_us`, unless `at_us` is 0. */
 void leases_expect_expiry(struct leases *l, kith_time at_us);
 /* Returns NULL if the lease has no row. */
 const struct observed_lease *leases_find(const struct leases *l, const struct ulid *service,

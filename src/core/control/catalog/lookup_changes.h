@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_LOOKUP_CHANGES_H
 #define KITH_CONTROL_LOOKUP_CHANGES_H
 /*
- * The services and hosts whose changes this host's applications have not received yet. Code that changes something
- * records it here, and core/control/endpoints/lookups.h publishes it.
+ * The queue of pending service discovery updates. Each host publishes discovery data (lookups) to its local
+ * applications. Code that changes a service or a member queues its name or id here, and
+ * core/control/endpoints/lookups.h publishes the queued entries. The queue owns its entries.
  */
 #include "lib/base/tree.h"
 #include "lib/base/ulid.h"

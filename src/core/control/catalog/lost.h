@@ -1,13 +1,15 @@
 #ifndef KITH_CONTROL_LOST_H
 #define KITH_CONTROL_LOST_H
 /*
- * Tracks lost hosts, and which of their ports still respond. An unresponsive daemon does not mean that its instances
- * are down: it may have been killed alone, be in an upgrade, or be partitioned together with its whole host. So before
- * anything is placed elsewhere, this host probes the ports in question over TCP, once a second for as long as a caller
- * needs the result. It also probes the host of a daemon that announced a restart, since its instances stay in use in
- * the meantime.
+ * Tracks lost hosts (members that were declared dead and may return), and which of their ports still respond.
  *
- * The module keeps the time when each dead host was lost, and one result for each recently queried port.
+ * An unresponsive daemon does not mean that its instances are down: the daemon may have been killed alone, be in an
+ * upgrade, or be partitioned together with its whole host. So before an instance is rescheduled, this host probes its
+ * ports over TCP, once a second for as long as a caller needs the result. This host also probes the host of a daemon
+ * that announced a restart, since the instances there stay in use in the meantime.
+ *
+ * The module keeps the time when each dead host was lost, and one result for each recently queried port. A parameter
+ * `at_us` is the caller's next wake-up time, which the function may lower.
  */
 #include "core/state/members.h"
 #include "core/state/turn.h"
@@ -39,7 +41,7 @@ struct lost_host {
     bool silent;   /* its daemon announced a restart, but the whole host is unreachable */
     bool fresh;    /* lost less than LOST_FRESH_PERIOD ago; its ports are still being probed */
     bool replaced; /* another member has its address, so responses are not from this host */
-    bool reported; /* lost_poll_changes() has reported `replaced` */
+    bool reported; /* lost_hosts_poll_changes() has reported `address_reused` */
 };
 
 /* The probe state of one port of one host. */
@@ -59,6 +61,7 @@ static inline int lost_probe_compare(const struct lost_probe *a, const struct lo
     return order ? order : (int)a->port - (int)b->port;
 }
 
+/* The probes, ordered by host and port. */
 TREE_HEAD(knock_tree, lost_probe);
 TREE_FUNCTIONS(knock_tree, lost_probe, by_port, lost_probe_compare)
 
@@ -94,11 +97,11 @@ bool lost_pop_returned(struct lost *l, kith_time now_us, kith_time *at_us, struc
 /* Returns NULL if the host is not lost. */
 const struct lost_host *lost_find(const struct lost *l, const struct ulid *host);
 
-/* Probes the hosts whose daemon is restarting. Returns true for each host *ret whose `silent`, `fresh` or `replaced`
- * flag has changed; call it until it returns false. */
+/* Probes the hosts whose daemon is restarting. Returns true for each host *ret whose `unreachable`, `recently_lost`
+ * or `address_reused` flag has changed; call it until it returns false. */
 bool lost_poll_changes(struct lost *l, struct turn *t, const struct members *members,
                        kith_time *at_us, struct ulid *ret);
-/* Return the flags as lost_poll_changes() last updated them. */
+/* Return `unreachable` and `recently_lost`, as lost_hosts_poll_changes() last updated them. */
 bool lost_is_silent(const struct lost *l, const struct ulid *host);
 bool lost_is_fresh(const struct lost *l, const struct ulid *host);
 /* Returns whether the last probe of this port succeeded. */

@@ -15,7 +15,8 @@ static const struct sorted_list_ops by_name = {.compare = compare_name};
  * the codec. */
 static bool read_service_id(struct bytes value, struct ulid *ret)
 {
-    static const uint8_t head[] = {0x81, 0x01, 0xc4, sizeof(ret->b)}; /* {1: 16 bytes} */
+    /* MessagePack for {1: 16 bytes}. */
+    static const uint8_t head[] = {0x81, 0x01, 0xc4, sizeof(ret->b)};
     struct name_row row;
     struct arena mem = {0};
     struct wire_error err;

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_RESTORE_DRILL_H
 #define KITH_CONTROL_RESTORE_DRILL_H
 /*
- * The scratch service of `kith restore --drill`: one container with the image, environment and checks of a service, and
- * with its own volumes and network. It is in the service's stack, because only that stack can open the sealed
- * environment.
+ * A restore drill (`kith restore --drill`) tests a backup by restoring it into a temporary scratch service: one
+ * container with the image, environment and checks of the original service, and with its own volumes and network. The
+ * scratch service is in the original's stack, because only that stack can decrypt the sealed environment.
  *
  * Its specification is built from an allowlist of fields, so a new service file key is excluded by default.
  */

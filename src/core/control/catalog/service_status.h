@@ -44,13 +44,13 @@ bool service_has_succeeded(const struct service *s);
 bool placement_is_responding(const struct catalog *c, const struct placement *p);
 
 /* Returns whether the instance is healthy and clients of its slot should use it. Normally they use the placed
- * instance. While the placed instance is unhealthy, or is `young` (has no check and has not been up for min_up), the
- * best other instance serves, so clients switch only once. */
+ * instance. While the placed instance is unhealthy, or is `warming_up` (has no check and has not been up for
+ * min_up), the best other instance serves, so clients switch only once. */
 bool instance_is_serving(const struct catalog *c, const struct instance *i);
 
-/* Chooses the instance to keep among those of a slot that run on live hosts and are not stopping. Those marked
- * `given_up` rank last, then healthy ones are preferred, then the oldest process (the newest if both have `renews`).
- * Returns NULL if there is none. */
+/* Chooses the instance to keep among those of a slot that run on live hosts and are not stopping. Instances marked
+ * `abandoned` rank last, then healthy instances are preferred, then the oldest process (the newest if both have
+ * `being_replaced`). Returns NULL if there is none. */
 const struct instance *slot_best_instance(const struct catalog *c, const struct service *s,
                                           const struct slot *slot);
 

@@ -1,11 +1,12 @@
 #ifndef KITH_CONTROL_SLOTS_DUE_H
 #define KITH_CONTROL_SLOTS_DUE_H
 /*
- * The numbered slots of a service that its coordinator must examine (place.h): those with a changed row, and those that
- * wait for something else, such as a timer or a host with capacity. A filled, healthy slot is neither. Without this
- * list, each changed row of a service with thousands of instances would cause a scan of all its slots.
+ * The scheduler's work list for one service. A numbered slot (replica) is due for examination if one of its rows has
+ * changed, or if it waits for something else, such as a timer or a host with capacity. A filled, healthy slot is not
+ * due. Without this list, each changed row of a service with thousands of instances would cause a scan of all its
+ * slots.
  *
- * A host keeps the list only for the services that it coordinates.
+ * A host keeps the list only for the services that it coordinates (schedules).
  */
 #include "core/control/catalog/instances.h"
 
@@ -15,7 +16,7 @@ struct slots_due {
     kith_time affinity_wait_us;
     uint32_t n;        /* number of slots */
     bool all;          /* a change affects every slot */
-    bool out_of_range; /* a placement outside slots 0 to n - 1 changed */
+    bool out_of_range; /* a placement outside slots 0 to slots_n - 1 changed */
     uint64_t *changed; /* bitmaps with one bit per slot */
     uint64_t *waiting;
 };
@@ -28,7 +29,7 @@ void slots_due_on_instance(struct slots_due *d, const struct slot *slot);
 void slots_due_on_placement(struct slots_due *d, const struct slot *slot);
 void slots_due_mark_all(struct slots_due *d, bool immediately);
 
-/* Sets the number of slots. If it changed or `all` is set, every slot becomes waiting. */
+/* Sets the number of slots. If the number changed or `all_due` is set, every slot becomes waiting. */
 void slots_due_resize(struct slots_due *d, uint32_t n);
 /* Finds and clears the first slot at or after `from` that has changed or, with `waiting_too`, is waiting. Returns
  * false if there is none. */

@@ -12,6 +12,7 @@ struct stop_policy stopping_policy(const struct service_spec *spec)
         stop.signal = SIGNAL_TERM;
     if (!stop.grace_ms)
         stop.grace_ms = STOPPING_GRACE / KITH_MS;
+    /* Zero selects the default, so "no delay" is encoded as UINT32_MAX. */
     if (!stop.after_ms)
         stop.after_ms = STOPPING_AFTER / KITH_MS;
     else if (stop.after_ms == UINT32_MAX)

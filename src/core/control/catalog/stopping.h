@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_STOPPING_H
 #define KITH_CONTROL_STOPPING_H
 /*
- * How an instance is stopped. If other instances of its service are serving, it is first removed from lookups, and its
- * process is signalled only `stop.after` later. If it is wanted again before then, it continues undisturbed.
+ * Graceful termination of an instance. If other instances of its service are serving, the instance is first removed
+ * from service discovery, and its process is signalled only `stop.after` later. If the instance is needed again before
+ * then, it continues undisturbed.
  */
 #include "core/control/catalog/service_status.h"
 #include "lib/base/time.h"
@@ -13,7 +14,7 @@
 /* Returns the specification's stop policy with defaults applied. */
 struct stop_policy stopping_policy(const struct service_spec *spec);
 
-/* Returns a stopping instance of this slot that runs the version in effect on a live host and is not `given_up`, or
+/* Returns a stopping instance of this slot that runs the version in effect on a live host and is not `abandoned`, or
  * NULL. */
 const struct instance *stopping_find_reusable(const struct catalog *c, const struct service *s,
                                               const struct slot *slot);

@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_TAGS_H
 #define KITH_CONTROL_TAGS_H
-/* How host tags (`kithd --tag`) affect the placement of a service: place.require, place.prefer and place.over. */
+/* Matches host tags (`kithd --tag`), which are like Kubernetes node labels, against a service's placement
+ * constraints: place.require, place.prefer, and place.over (the tag to spread over). */
 #include "core/state/members.h"
 #include "core/wire/gen/service.h"
 

@@ -53,6 +53,7 @@ static bool is_bad(const struct state *state, const struct ulid *service, const 
     return bad;
 }
 
+/* A row's minor version is the HLC timestamp of its write, which orders the specifications. */
 bool version_find_previous(const struct state *state, const struct ulid *service,
                            const struct ulid *spec, struct ulid *ret)
 {

@@ -176,6 +176,7 @@ static void add_copy_set(struct volume_group *group, const struct volumes *all, 
     }
 }
 
+/* A breadth-first search, with group.names as the queue. */
 struct volume_group volumes_group(const struct catalog *c, struct bytes name, struct arena *mem)
 {
     struct user {

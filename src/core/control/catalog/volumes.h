@@ -113,8 +113,8 @@ struct volume_group {
 /* Returns the group of the named volume, in `mem`. Names are borrowed as from service_spec(). Scans every service. */
 struct volume_group volumes_group(const struct catalog *c, struct bytes name, struct arena *mem);
 
-/* Returns an existing volume that determines where this specification runs: one that it uses, or else one of their
- * group. Returns NULL if there is none. */
+/* Returns an existing volume that pins this specification to a host: a volume that it uses, or else another volume
+ * of their group. Returns NULL if there is none. */
 const struct volume *volumes_find_anchor(const struct catalog *c, const struct service_spec *spec);
 
 #endif

@@ -62,6 +62,7 @@ static bool has_left(const struct catalog *c, const struct ulid *node)
 /* Every listed voter counts towards the size of a majority, whatever its state. Start with *at = 0. */
 static const struct ulid *next_listed_voter(const struct catalog *c, uint32_t *at)
 {
+    /* A deliberate bug that tests can enable (plant.h). */
     while (PLANTED(PLANT_LEAVER_UNCOUNTED) && *at < c->voters.n &&
            has_left(c, &c->voters.list[*at].node))
         ++*at;

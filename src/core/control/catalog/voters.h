@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_VOTERS_H
 #define KITH_CONTROL_VOTERS_H
 /*
- * The hosts that decide what must not be decided twice: conditional writes of keys, locks, sessions whose host is down,
- * runs of jobs, and leases. A decision needs more than half of the voter set, counting its dead hosts. The set is the
- * row VOTERS_KEY of table voters. kv/paxos/voting.h explains how it is created and changed, and why that is safe.
+ * The voters are the hosts that take part in consensus (Paxos), which is used for conditional writes of keys, locks,
+ * sessions whose host is down, runs of jobs, and leases. A decision needs more than half of the voter set, counting its
+ * dead hosts. The set is the row VOTERS_KEY of table voters. kv/paxos/voting.h explains how the set is created and
+ * changed, and why that is safe.
  *
  * In a cluster of up to VOTERS_MAX hosts, all have a vote except those that were away for a long time. While there is
  * no set, all known members have a vote. That is the case if this host is alone, a member with an earlier version is

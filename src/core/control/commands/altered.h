@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_ALTERED_H
 #define KITH_CONTROL_ALTERED_H
 /*
- * The old and new values of what a command changes. They are collected as it writes its rows, and stored in the
- * command's own row, so that it can be undone (revert.h) and explained. A removed service is recorded with its whole
- * specification, since its rows are deleted.
+ * The undo log of one command: the old and new value of everything that the command changes. Each entry (struct
+ * alteration) covers one aspect of one object, such as the count of a service. The entries are collected as the command
+ * writes its rows, and stored in the command's own row, so that it can be undone (revert.h) and explained. A removed
+ * service is recorded with its whole specification, since its rows are deleted.
  */
 #include "core/control/catalog/catalog.h"
 
