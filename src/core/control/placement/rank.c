@@ -90,7 +90,7 @@ static void count_devices(struct tally *t, const struct catalog *c, const struct
     demand_mix_add(&t->devices->mix, &want, 1);
 }
 
-/* Sets the host's `no_devices` and `cost` for the service being placed. */
+/* Sets the host's `lacks_devices` and `fragment_cost` for the service being placed. */
 static void evaluate_devices(const struct tally *t, struct tally_host *h)
 {
     const struct tally_devices *d = t->devices;
@@ -432,6 +432,7 @@ int tally_compare_hosts(const struct service_spec *spec, const struct tally_host
 {
     bool overcommits = tally_overcommits(a, spec);
 
+    /* A deliberate bug for testing the simulator: an order that depends on addresses. */
     if (PLANTED(PLANT_UNORDERED_ITERATION))
         return (int)(((uintptr_t)a ^ (uintptr_t)spec) >> 4) % 7 -
                (int)(((uintptr_t)b ^ (uintptr_t)spec) >> 4) % 7;

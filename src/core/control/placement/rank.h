@@ -1,9 +1,13 @@
 #ifndef KITH_CONTROL_RANK_H
 #define KITH_CONTROL_RANK_H
 /*
- * Ranks hosts. Coordinators are ranked by rendezvous hashing, weighted by CPUs (Thaler and Ravishankar, 1998; a host of
- * weight w is hashed w times, which avoids floating point). Hosts for a slot are ranked by a tally: the reserved
- * resources and instance counts of each live host, computed from all placements in the cluster.
+ * Filters and scores hosts for the scheduler. A struct ranking is a snapshot of all live hosts with their reserved
+ * resources and instance counts, computed from all placements (assignments of a replica slot to a host). Select a
+ * service, and then test and compare the hosts for that service.
+ *
+ * The rendezvous_*() functions rank hosts as a service's coordinator, the host that schedules the service. They use
+ * rendezvous hashing, weighted by CPUs (Thaler and Ravishankar, 1998; a host of weight w is hashed w times, which
+ * avoids floating point).
  */
 #include "core/control/catalog/service_status.h"
 
@@ -14,7 +18,7 @@ uint64_t rank_score(const struct ulid *service, const struct ulid *node, uint32_
 uint32_t rank_weight(const struct member *m);
 
 /* The CPU, memory and disk that may be reserved on a host, from its member row. 0 means unknown, and is not
- * enforced. `claims` is the host's limit for reservations. Older hosts do not report it, and offer their whole
+ * enforced. `limits` is the host's limit for reservations. Older hosts do not report it, and offer their whole
  * capacity and unlimited disk. */
 struct resources tally_allocatable(const struct resources *capacity,
                                    const struct resources *claims);
@@ -57,21 +61,23 @@ struct tally {                /* to initialize, zero everything and set `mem` */
     struct ulid service;           /* the service being placed */
     struct tally_devices *devices; /* NULL if no host has devices */
     const struct catalog *tags;    /* for tag lookups; NULL if the service has no tag rules */
-    uint64_t generation; /* the value of the catalog's change counter that the tally reflects */
-    bool uses_history;   /* the tally includes start history, which depends on instances */
-    uint32_t starts;     /* the service's starts on all hosts */
-    bool awaits_other;   /* a related service that must be placed first has no host yet */
+    uint64_t generation;           /* the catalog's placement_version that the ranking reflects */
+    bool uses_history; /* the ranking includes start history, which depends on instances */
+    uint32_t starts;   /* the service's starts on all hosts */
+    bool awaits_other; /* a related service that must be placed first has no host yet */
     const struct service_spec *applied; /* for dry runs: specifications to treat as applied */
     uint32_t applied_n;
     struct assumed_placement *assumed; /* for dry runs: see colocation_assume() */
 };
 
-/* Lets a coordinator reuse the tally across turns: call at the start of a turn, to discard it if it is stale. To
- * keep it valid, increment `generation` for each written placement that tally_add() has accounted for. */
+/* Lets a coordinator reuse the ranking across turns: call at the start of a turn, to discard a stale ranking. To
+ * keep the ranking valid, increment `generation` for each written placement that ranking_reserve() has accounted
+ * for. */
 void tally_revalidate(struct tally *t, const struct catalog *c);
 /* Selects the service to place. Computes the totals on first use, and the per-service fields when the service
  * differs from the last call. */
 void tally_select_service(struct tally *t, const struct catalog *c, const struct service *s);
+/* These two account for one more or one less instance of the selected service on `node`. They ignore unknown hosts. */
 void tally_add(struct tally *t, const struct ulid *node, const struct service_spec *spec);
 void tally_remove(struct tally *t, const struct ulid *node, const struct service_spec *spec);
 struct tally_host *tally_find(const struct tally *t, const struct ulid *node); /* NULL if absent */

@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_RANK_INTERNAL_H
 #define KITH_CONTROL_RANK_INTERNAL_H
 /*
- * Operations on a tally that only placement simulations use.
+ * Operations on a host ranking that only placement simulations use.
  */
 #include "core/control/placement/rank.h"
 

@@ -1,13 +1,13 @@
 #ifndef KITH_CONTROL_REGROUP_H
 #define KITH_CONTROL_REGROUP_H
 /*
- * Moves instances that violate place.with or place.not_with (colocation.h), because the other service moved or the rule
- * is new. One host does this for the whole cluster, so that two services with anti-affinity do not both leave. It moves
- * as `kith move` does, one slot of a service at a time, and only if another host can run it: nothing is stopped for a
- * rule.
+ * Like the Kubernetes descheduler, moves running instances that violate an affinity rule (place.with or place.not_with,
+ * see colocation.h), because the other service moved or the rule is new. One host does this for the whole cluster, so
+ * that two services with anti-affinity do not both leave. Moves work like `kith move`, one slot (replica) of a service
+ * at a time, and only if another host can run the slot: nothing is stopped for a rule.
  *
- * It also frees a host for a service that runs nowhere because every host has a conflicting service: the conflicting
- * instances of the host with the fewest move to the other hosts.
+ * If a service runs nowhere because every host has a conflicting service, the descheduler frees the host with the
+ * fewest conflicting instances by moving them away.
  */
 #include "core/control/placement/vacancy.h"
 

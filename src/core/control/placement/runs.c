@@ -17,7 +17,7 @@ struct job {
     const struct job_spec *spec;
     struct slot slot;
     const struct placement *placed; /* NULL if never placed */
-    struct job_row claims;          /* its lists are allocated in `mem` */
+    struct job_row claims; /* which host may start which run; its lists are allocated in `mem` */
     struct arena mem;
     int64_t now_ms;
     int64_t next_ms; /* scheduled time after the run being placed; 0 if none or unknown */

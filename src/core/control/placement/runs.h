@@ -1,20 +1,20 @@
 #ifndef KITH_CONTROL_RUNS_H
 #define KITH_CONTROL_RUNS_H
 /*
- * Schedules the runs of jobs. A job is a service with one slot, which is empty between runs. Its coordinator (place.h)
- * assigns the slot to a host when a run is due. The instance's id is derived from the service and the scheduled time,
- * so two coordinators refer to the same run. The host starts the run once it is granted (catalog/claims.h); until then,
- * the run can be reassigned to another host. When the run has exited, the slot is withdrawn.
+ * Schedules the runs of jobs, like the CronJob controller of Kubernetes. A job is a service with one slot (replica
+ * position), which is empty between runs. The job's coordinator (place.h) assigns the slot to a host when a run is due.
+ * The instance's id is derived from the service and the scheduled time, so two coordinators refer to the same run. The
+ * host starts the run only after it has been granted the exclusive permission to do so (claims.h); until then, the run
+ * can be reassigned. When the run has exited, the slot is emptied.
  *
- *   a run is due, and none is active     it is placed on the host that an instance would get
- *   a run is active                      no other starts: runs that become due in the meantime are skipped, or become
- *                                        one run after it exits, as `overlap` specifies
- *   no host has capacity                 the run waits in a queue (waiting.h)
- *   a run is RUNS_LATE overdue           as `missed` specifies
- *   the host that has the grant is lost  the run may continue there: the slot is free after RUNS_LOST, and the run is
- *                                        not repeated
+ * - A due run is placed like any instance. If no host has capacity, the run is queued (job_queue.h).
+ * - While a run is active, no other starts. Runs that become due are skipped, or merged into one later run, as
+ *   `overlap` specifies.
+ * - A run that is overdue by JOB_RUN_LATE_AFTER is handled as `missed` specifies.
+ * - If the host with the grant is lost, the run may continue there. The slot is free after JOB_RUN_LOST_TIMEOUT, and
+ *   the run is not repeated.
  *
- * Schedules use the wall clock, which may be changed, so it is checked every RUNS_POLL.
+ * Schedules use the wall clock, which may jump, so they are checked every JOB_RUN_POLL_INTERVAL.
  */
 #include "core/control/placement/vacancy.h"
 
@@ -25,7 +25,7 @@
 
 struct context;
 
-/* Called by the coordinator of an active job. Lowers place->job_check_us to the next deadline. */
+/* Called by the coordinator of an active job. Lowers scheduler->job_check_us to the next deadline. */
 void runs_reconcile(struct place *place, struct context *c, struct turn *t, struct service *s);
 
 /* Starts a run of an active job now. Any host may call this. Returns NULL if the run was placed, or else an error

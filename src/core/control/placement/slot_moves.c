@@ -69,6 +69,7 @@ void slot_moves_update(const struct context *c, const struct turn *t, const stru
 
     if (!old->moves_n) /* preserve the first placement, whose row is being overwritten */
         storage[n++] = slot_moves_make_first(previous);
+    /* Skip the oldest entry if the list is full and a move is about to be added. */
     for (uint32_t k = !stays && old->moves_n == PLACEMENT_ROW_MOVES_MAX_ITEMS; k < old->moves_n;
          k++)
         storage[n++] = old->moves[k];

@@ -86,9 +86,9 @@ static bool is_in_override_delay(struct place *p, const struct catalog *c, const
 
 /* ---- slots without a running instance ---- */
 
-/* Probes a lost host, and then the instance's port if it has one. *ret_sure is set if a refusal proves that the
- * instance is gone. It does not if the host announced a restart and the service has no health check, since the
- * instance may never have listened. */
+/* Probes a lost host, and then the instance's port if it has one. *ret_certain is set if a refused connection proves
+ * that the instance is gone. A refusal proves nothing if the host announced a restart and the service has no health
+ * check, since the instance may never have listened. */
 static enum port_reach probe_instance(struct place *p, struct turn *t, const struct member *host,
                                       const struct instance *i, bool has_check, bool *ret_sure)
 {
@@ -208,7 +208,7 @@ static bool is_slot_released(struct place *p, const struct turn *t, const struct
     }
     if (i->given_up && placement_is_moving(v->previous)) {
         v->why = "it was sent to another host";
-        /* Its data may bind it to a host that is leaving, which refuses each new instance at once. */
+        /* The slot's data may bind it to a host that is leaving, which refuses each new instance at once. */
         return i->state != INSTANCE_STATE_REFUSED || !is_placement_recent(p, t, v->previous);
     }
     if (i->given_up) {
@@ -258,6 +258,8 @@ static bool has_failed_over(const struct catalog *c, struct vacancy *v)
     return true;
 }
 
+/* Whether a slot without a running instance may be placed again; sets eval->why. A per-host slot (SLOT_NODE_LEN)
+ * cannot move, so it is not freed when its host is lost. */
 static bool is_slot_free(struct place *p, const struct catalog *c, struct turn *t,
                          struct vacancy *v)
 {

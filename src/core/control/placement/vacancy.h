@@ -1,40 +1,38 @@
 #ifndef KITH_CONTROL_VACANCY_H
 #define KITH_CONTROL_VACANCY_H
 /*
- * Whether a slot needs a decision. Healthy instances are never disturbed: a slot is filled again only when nothing
- * serves it and nothing is going to. If several of its instances run after a partition, the one that stays is the first
- * in an order that every host uses (slot_best_instance() in service_status.h): healthy ones first, then by the start of
- * the process. Rows never decide between running copies, since an isolated host writes rows too.
+ * Decides whether the scheduler must act on a slot. A slot is one replica position of a service, like a StatefulSet
+ * ordinal. Its placement is the replicated row that names the slot's host and instance. A slot is "free" when it may be
+ * placed again.
  *
- * Let W be the instance that the slot's placement names. Consider the slot's instances that run on live hosts and are
- * not stopping:
+ * Healthy instances are never disturbed: a slot is free only when no instance serves it or is about to. If several of
+ * its instances run after a partition, every host keeps the same one (slot_best_instance()): healthy instances first,
+ * then by process start time. Rows never decide between running copies, since an isolated host writes rows too.
  *
- *   some run        the placement names the first of them, or else the next epoch does. Another host's decision is left
- *                   alone for a period that doubles each time this host has replaced a decision for the slot
- *   none runs       if W's host is alive, it starts W. If it refused W, failed to run it, or gives it up: free
- *                   immediately. If it reports nothing about W: free after VACANCY_REPORT_WAIT. During a surge of
- *                   starts its report may only be late, and placing W again would add to the load: free
- *                   VACANCY_REPORT_WAIT after the surge's end, and at the latest after VACANCY_SURGE_WAIT
- *   W's host left   free immediately
- *   W's host is silent (lost.h probes it):
- *     W's port accepts     not free: W serves, and only its daemon is down. The placement then records that, unless the
- *                          daemon has announced a restart
- *     W's port refuses     free immediately. If W has no port or was not healthy yet, the refusal shows only that the
- *                          daemon is down: free after VACANCY_RETURN_WAIT, or when the daemon misses its announced
- *                          return
- *     nothing responds     free immediately on the larger side of a partition (lost_is_half_alive()), and after
- *                          VACANCY_MINORITY_WAIT on a smaller side
+ * If instances of the slot run on live hosts and are not stopping, the placement is made to name the best one. Another
+ * host's decision is overridden only after a delay, which doubles with each override by this host.
  *
- * With `partition: quorum` the slot is free at the latest when its lease expires, since nothing runs under it then.
+ * Otherwise the host of the placed instance matters:
+ * - Alive: the slot is free at once if the host refused the instance, failed to run it, or gives it up, and after
+ *   SLOT_REPORT_WAIT if the host reports nothing. During a surge of starts the report may only be late, and placing
+ *   again would add load, so that wait begins at the surge's end, up to SLOT_SURGE_WAIT in total.
+ * - Left the cluster: free at once.
+ * - Lost (lost.h), but the instance's port accepts connections: not free, since only the daemon is down. The placement
+ *   records this, unless the daemon announced a restart.
+ * - Lost, and the port refuses: free at once. If the instance has no port or was not healthy yet, a refusal shows only
+ *   that the daemon is down: free after SLOT_HOST_RETURN_WAIT, or when the daemon misses its announced return.
+ * - Lost, and nothing responds: free at once on the larger side of a partition (lost_is_half_alive()), and after
+ *   SLOT_MINORITY_WAIT on a smaller side.
  *
- * A slot with persistent data is never free while the host with the data is absent (hold.h), and otherwise it is free
- * only for that host.
- *
- * If a slot was briefly unwanted and its instance has not stopped yet, that instance gets the slot back (stopping.h).
- *
- * An instance that is given up counts as not running, is last in the order, and yields to any other healthy instance.
- * The same applies to one that is being replaced in an update (rolling.h). Its replacement starts while it still runs,
- * on the same host if it fits there.
+ * Special cases:
+ * - With `partition: quorum` the slot is free at the latest when its lease expires, since the holder has stopped by
+ *   then.
+ * - A slot with persistent data is never free while the host with the data is absent (hold.h), and otherwise free only
+ *   for that host.
+ * - If a slot was briefly unwanted and its instance has not stopped yet, that instance gets the slot back (stopping.h).
+ * - An instance that its host gives up, or that an update is replacing (rolling.h), counts as not running, ranks last,
+ *   and yields to any other healthy instance. In an update, the replacement starts while the old instance still runs,
+ *   on the same host if it fits there.
  */
 #include "core/control/catalog/lost.h"
 #include "core/control/catalog/service_status.h"
@@ -68,7 +66,7 @@ struct place { /* valid when zeroed */
     struct avoids avoids;
     struct lost lost;
     struct canaries canaries;
-    struct tally tally; /* cached across turns, allocated in tally_mem */
+    struct tally tally; /* cached across turns, allocated in ranking_mem */
     struct arena tally_mem;
     struct slot_conflict *conflicts;
     size_t conflicts_n;
@@ -79,7 +77,7 @@ struct place { /* valid when zeroed */
     kith_time job_check_us;  /* when to recheck jobs; KITH_NEVER if there are none */
     kith_time
         surge_until_us; /* end of the current burst of instance starts; see control_on_report_surge() */
-    kith_time filled_us;   /* time of the turn that `filled` refers to */
+    kith_time filled_us;   /* time of the turn that `filled_count` refers to */
     uint32_t filled;       /* slots that got a host in this turn */
     uint32_t failed_fills; /* consecutive slots of the current service that found no host */
     bool no_spare;         /* the current service has no spare instance */
@@ -109,7 +107,7 @@ struct vacancy {
     struct bytes previous_host; /* name of the host being left; may be empty */
 };
 
-/* Fills in *v. The caller sets `service`, `slot` and `previous`. */
+/* Fills in *eval. The caller sets `service`, `slot` and `previous`. */
 void vacancy_evaluate(struct place *p, const struct catalog *c, struct turn *t, struct vacancy *v);
 /* Call before overriding another coordinator's decision for a filled slot, to increase the backoff. */
 void vacancy_record_override(struct place *p, const struct vacancy *v);

@@ -14,7 +14,7 @@ struct waiting_run { /* a run's sort key in the queue */
     int64_t since_ms;
 };
 
-/* Reserves in `tally` the capacity that the runs ahead of `own` would get. */
+/* Reserves in `ranking` the capacity that the runs ahead of `own` would get. */
 void waiting_reserve(struct place *place, const struct context *c, const struct turn *t,
                      const struct waiting_run *own, struct tally *tally);
 

@@ -133,7 +133,7 @@ static uint32_t count_slots(const struct loss_simulation *sim)
     return count;
 }
 
-/* Removes the current coordinator's placements from the tally, since the next coordinator would not know them yet. */
+/* Removes the current coordinator's placements from the ranking, since the next coordinator would not know them yet. */
 static void undo_placements(struct loss_simulation *sim)
 {
     for (; sim->first_own < sim->ret->count; sim->first_own++) {

@@ -152,6 +152,7 @@ void what_if_simulate_apply(struct place *place, struct context *c, const struct
         uint32_t k = order[at].index;
         const struct service *existing = catalog_find(&c->catalog, specs[k].name);
 
+        /* Build the service as the apply would leave it. A new service gets a made-up, nonzero id. */
         sim.spec = &specs[k];
         sim.service =
             existing ? *existing : (struct service){.id = {{(uint8_t)(k >> 8), (uint8_t)k, 1}}};

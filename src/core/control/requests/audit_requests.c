@@ -138,8 +138,8 @@ static void get_page(struct request_ctx *q, const struct get_audit *request)
     audit_read(a, q->turn, q->wait.id, q->in->payload);
 }
 
-/* Responds with signed heads (latest hashes) of a host's audit chain: a new one for this host's own chain, otherwise
- * the heads that this host has witnessed. */
+/* Responds with signed heads (latest hashes) of a host's audit hash chain. For this host's own chain it signs the
+ * current head. For another host's chain it returns the heads that this host has recorded. */
 static void get_heads(struct request_ctx *q, const struct get_audit_heads *request,
                       struct arena *mem)
 {

@@ -11,7 +11,7 @@
 #include "core/wire/text.h"
 #include "lib/base/name_syntax.h"
 
-/* A task's number is the id of its read_wait ORed with one of these flags. */
+/* A task's number is the id of its host_query ORed with one of these flags. */
 #define LISTS_SNAPSHOTS (UINT64_C(1) << 62)
 #define READS_SECRETS   (UINT64_C(1) << 61)
 
@@ -26,6 +26,7 @@ struct request_ctx {
     struct arena mem;
 };
 
+/* Fails the request, and evaluates to false. */
 #define REFUSE(a, code, ...) (reads_fail((a)->t, &(a)->wait, FAIL_CODE_##code, __VA_ARGS__), false)
 
 static bool find_service(struct request_ctx *a, struct bytes name, const struct service **ret)
@@ -209,6 +210,7 @@ static bool read_repository(struct request_ctx *a, enum backup_task task,
                             const struct backup_source *source)
 {
     struct backup_order order = {.task = task};
+    /* Local repository reads are recognized by their timeout. */
     uint32_t readers = 0;
 
     for (uint32_t k = 0; k < a->reads->count; k++)

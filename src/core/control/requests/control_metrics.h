@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_CONTROL_METRICS_H
 #define KITH_CONTROL_CONTROL_METRICS_H
 /*
- * The metrics that control supplies to this host's history (docs/guides/operate/monitoring.md), and the requests that
- * read the history. The daemon owns the history: at the end of each of its intervals it requests the metrics by
- * EVENT_MEASURE, and adds those that only it can measure.
+ * Collects the metrics of instances and services for this host's history, its local time series store
+ * (docs/guides/operate/monitoring.md), and handles the requests that read the history. The daemon owns the store: after
+ * each sampling interval it requests these metrics by EVENT_MEASURE, and adds its own measurements.
  */
 #include "core/control/host/local.h"
 #include "core/control/requests/app_metrics.h"

@@ -15,7 +15,7 @@ static void exec_locally(struct reads *r, struct context *c, struct turn *t, str
                                                       .node = c->self}});
 }
 
-/* Like reads_route_instance(), for `what` of the form kithd or kithd/HOST. w->instance stays zero. */
+/* Like host_query_route_instance(), for `what` of the form kithd or kithd/HOST. query->instance stays zero. */
 static bool route_to_daemon(struct reads *r, struct context *c, struct turn *t,
                             const struct incoming *in, struct read_wait *w, struct bytes what)
 {
@@ -34,8 +34,8 @@ static bool route_to_daemon(struct reads *r, struct context *c, struct turn *t,
     return false;
 }
 
-/* Like reads_route_instance(), for a request that continues a session. w->instance stays zero, since nothing is
- * started. */
+/* Like host_query_route_instance(), for a request that continues a session. query->instance stays zero, since
+ * nothing is started. */
 static bool route_to_session(struct reads *r, struct context *c, struct turn *t,
                              const struct incoming *in, struct read_wait *w,
                              const struct exec *request)

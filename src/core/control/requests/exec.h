@@ -1,12 +1,12 @@
 #ifndef KITH_CONTROL_EXEC_H
 #define KITH_CONTROL_EXEC_H
 /*
- * Programs that users run in an instance's environment. The instance's host runs them (src/daemon/supervise/execs.h),
- * and other hosts forward the request. The profiler is one of these programs, and the only one that can also target a
- * daemon.
+ * Routes the requests of `kith exec`, which runs a program in an instance's environment. The instance's host runs the
+ * program (src/daemon/supervise/execs.h), and other hosts forward the request. The profiler is such a program, and the
+ * only one that can also target a daemon.
  *
- * A name is resolved for the first request only. Later requests name the session's host, so that scaling, an update or
- * a move does not end a session whose instance still runs.
+ * The instance's name is resolved for a session's first request only. Later requests name the session's host, so that
+ * scaling, an update or a move does not end a session whose instance still runs.
  */
 #include "core/control/requests/reads.h"
 

@@ -11,12 +11,12 @@ struct control;
 struct place;
 
 void explain_why(struct control *control, struct turn *t, const struct incoming *in);
-/* Explains why a service is below its desired count; empty if it is not. `tally` is scratch space for per-host
- * usage, reusable across calls. The text is allocated in its arena. */
+/* Explains why a service is below its desired count; empty if it is not. `ranking` is scratch space for per-host
+ * usage, reusable across calls. The text is allocated in the ranking's arena. */
 struct bytes explain_problem(const struct place *place, const struct context *c,
                              const struct service *s, struct tally *tally);
 /* Describes the first placement that violates place.with or place.not_with; empty if none does. Allocates in the
- * tally's arena. */
+ * ranking's arena. */
 struct bytes explain_broken_rule(const struct catalog *c, const struct service *s,
                                  struct tally *tally);
 

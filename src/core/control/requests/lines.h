@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_LINES_H
 #define KITH_CONTROL_LINES_H
-/* Builds a `why` response: human-readable lines, from the general to the specific. Lines beyond the limit are
- * dropped. The struct owns the text. */
+/* Builds a response that consists of human-readable lines (message `why`), as printed by `kith why` and similar
+ * commands. Lines beyond the limit are dropped. The struct owns the text. */
 #include "core/control/common/context.h"
 
 struct lines { /* zero-initialize for an empty list */

@@ -286,7 +286,7 @@ kith_time log_list_reconcile(struct log_lists *l, struct reads *r, const struct 
             continue;
         }
         for (; s->queried < s->hosts_n && s->queried - s->done < LOG_LIST_WINDOW; s->queried++) {
-            /* Shares the id space of `reads`, which also receive `forwarded` responses. */
+            /* Shares the id space of reads.h, whose requests also get `forwarded` responses. */
             s->hosts[s->queried].query_id = ++r->last_id;
             query_host(s, &s->hosts[s->queried], c, t);
         }

@@ -1,7 +1,8 @@
 #ifndef KITH_CONTROL_LOGS_H
 #define KITH_CONTROL_LOGS_H
 /*
- * The output of instances: EFFECT_READ_LOG at an instance's host, answered by EVENT_LOG_READ. See reads.h.
+ * Handles requests for an instance's log. The request is routed to the instance's host (reads.h), which emits
+ * EFFECT_READ_LOG and responds when EVENT_LOG_READ delivers the data.
  */
 #include "core/control/requests/reads.h"
 

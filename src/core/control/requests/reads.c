@@ -175,6 +175,7 @@ bool reads_route_instance(struct reads *r, struct context *c, struct turn *t,
 
     if (i)
         found = (struct failed_instance){.id = *instance_id(i), .node = *instance_node(i)};
+    /* The log of an instance that caused a rollback can be requested even after its row is gone. */
     if (!i && (kind != WIRE_GET_LOGS || !version_find_failed(t->state, what, &found))) {
         reads_fail(t, w, FAIL_CODE_NOT_FOUND, "%s", find_instance_error_text(c, what, &mem));
         arena_deinit(&mem);

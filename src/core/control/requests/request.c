@@ -56,7 +56,7 @@ struct handler {
     bool ignore_forgotten;
 };
 
-/* `call` is NULL if the message is for another part. */
+/* `call` is NULL if the message is not handled in src/core/control. */
 static struct handler handler_of(uint32_t kind);
 
 /* Checks the sender's kind, and fails the request if it is not allowed. control_authorize() has already checked its
@@ -70,7 +70,7 @@ static bool authorize_sender(struct turn *t, const struct incoming *in, enum aut
     return false;
 }
 
-/* ---- handlers that combine several parts ---- */
+/* ---- handlers that combine several modules ---- */
 
 static void receive_change(struct control *c, struct turn *t, const struct incoming *in)
 {

@@ -49,6 +49,8 @@ static void find_failure(const struct listing *l, const struct service *s,
             bytes_str(arena_printf(l->mem, "rolled back: " BYTES_FMT, BYTES_ARG(rollback)));
     if (rollback.len && version_read_verdict(l->t->state, &s->id, &applied, &verdict, l->mem))
         ret->instance = verdict.instance;
+    /* Among the instances of the applied version and the latest restart, pick the first that has failed, or else the
+     * instance with the most exits. A settled service without a rollback needs no search. */
     INSTANCES_FOREACH (i, service_instances(ret->settled && !rollback.len ? NULL : s)) {
         const struct instance_row *reported = instance_decode(i, l->mem);
 

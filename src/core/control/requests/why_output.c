@@ -101,7 +101,7 @@ static void request_report(struct control *c, struct turn *t, const struct incom
     forward_encode(&out, &(struct forward){.kind = WIRE_GET_HEALTH,
                                            .payload = buf_bytes(&inner),
                                            .principal_kind = in->who.kind});
-    /* Shares the id space of `reads`, which also receive `forwarded` responses. */
+    /* Shares the id space of host_query.h, whose requests also get `forwarded` responses. */
     s->query_id = ++c->reads.last_id;
     post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), s->query_id);
     buf_deinit(&inner);

@@ -243,6 +243,7 @@ void demand_measure(struct demand *d, struct context *c, const struct facts *fac
         if (!spec)
             continue;
         own.unmeasured = !measure_service(c, facts, mesh, s, &own);
+        /* Without measurements, report only to relay the idle time of a service that may scale to zero. */
         if (own.unmeasured && (spec->min || !has_reports(d, &s->id, t->now_us)))
             continue;
         update_idle_since(d, &own, t->now_us);
@@ -267,6 +268,7 @@ void demand_report_spikes(struct demand *d, struct context *c, const struct fact
         const struct demand_entry *last = find_entry(d, &s->id, &c->self);
         uint64_t before = last ? last->busy : 0;
 
+        /* A spike is a rise by more than 25 % plus half an instance, or any rise from zero. */
         if (own.busy <= before + before / 4 + ONE_INSTANCE / 2 && (!own.busy || before))
             continue;
         update_idle_since(d, &own, t->now_us);

@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_DEMAND_H
 #define KITH_CONTROL_DEMAND_H
 /*
- * Collects the load of services with `scale:`, as computed by work.h. Each host reports its measurements whenever its
- * metrics are sampled, and immediately after a large increase. Reports go to the service's coordinator and to its
- * successor (placement/coordinator.h), so the successor has all of them when the coordinator is lost.
+ * Collects the autoscaler's input: the load (service_load.h) of services with `scale:`. Each host reports its
+ * measurements whenever its metrics are sampled, and immediately after a large increase. Reports go to the service's
+ * coordinator, the host that makes its scaling decisions, and to the host that would succeed the coordinator
+ * (placement/coordinator.h), which can then take over with complete data.
  *
  * A report expires after DEMAND_TTL.
  */
@@ -19,7 +20,7 @@
 struct demand_entry {
     struct ulid service, node;
     uint64_t busy;    /* load, in thousandths of a fully busy instance */
-    uint32_t ceiling; /* see work_add() */
+    uint32_t ceiling; /* the host's upper bound for the service's total load; 0 if none */
     /* The service misses its latency objective. */
     bool slow;
     bool outbound_only; /* a local entry, on a host that is neither coordinator nor successor */
@@ -28,7 +29,7 @@ struct demand_entry {
     kith_time last_load_us; /* when the host last reported any load; 0 if never */
     kith_time
         idle_since_us; /* start of the idle period according to that host; KITH_NEVER if unknown */
-    struct instance_size needs; /* the largest needs of any instance on that host */
+    struct instance_size needs; /* the largest CPU and memory needs of any instance on that host */
     kith_time reported_us;
 };
 

@@ -59,6 +59,8 @@ uint32_t scale_count_for_load(uint64_t load, bool strict)
 
 /* ---- smoothing ---- */
 
+/* Updates and returns the one-minute moving average. Returns the raw load instead if that is higher and at least 90
+ * % of the current capacity, so that scaling up is not delayed. */
 static uint64_t smooth_load(struct scale_history *past, uint64_t load, uint32_t current,
                             kith_time now_us)
 {

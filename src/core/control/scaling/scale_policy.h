@@ -92,7 +92,7 @@ struct scale_decision {
     enum scale_why why;
 };
 
-/* `current` is the service's present count. Updates *past. */
+/* `current` is the service's present count. Updates *history. */
 struct scale_decision scale_decide(struct scale_history *past, const struct scale_spec *spec,
                                    const struct scale_load *load, uint32_t current,
                                    kith_time now_us);

@@ -1,14 +1,14 @@
 #ifndef KITH_CONTROL_WORK_H
 #define KITH_CONTROL_WORK_H
 /*
- * Computes the load of a service with `scale:` from the metrics in the history, in thousandths of a fully busy
- * instance.
+ * Computes the load of an autoscaled service from sampled metrics, in thousandths of a fully busy instance.
  *
- *   by cpu       the CPU that its instances use, divided by what one reserves (resources.cpu; default one CPU). An
- *                instance that is starting does not count
- *   by requests  the request rate times the duration of a request, which is the number in flight. From the mesh for a
- *   and latency  service with `mesh:`, otherwise as its applications report. For a service that is being scaled, the
- *                mesh has a better estimate (core/mesh/concurrency.h), which demand.h uses instead
+ * When scaling by CPU, the load is the CPU that the instances use, divided by the reservation of one instance
+ * (resources.cpu; default one CPU). Starting instances do not count.
+ *
+ * When scaling by requests or latency, the load follows the number of requests in flight: the request rate times the
+ * request duration. Both come from the mesh for a service with `mesh:`, and otherwise from the applications' reports.
+ * Where the mesh has its own, better estimate (core/mesh/concurrency.h), demand.h uses that instead.
  */
 #include "core/control/scaling/resizing.h"
 #include "core/wire/gen/service.h"

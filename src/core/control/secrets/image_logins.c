@@ -12,6 +12,7 @@ struct bytes image_logins_choose(const struct turn *t, const struct incoming *in
     struct bytes registry = registry_login_registry(image);
     struct secret_row row;
 
+    /* Try the whole service name, then each prefix that ends before a hyphen, then the empty prefix. */
     for (size_t len = service.len + 1; registry.len && len-- > 0;) {
         if (len && len < service.len && service.data[len] != '-')
             continue;

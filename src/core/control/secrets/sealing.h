@@ -1,23 +1,25 @@
 #ifndef KITH_CONTROL_SEALING_H
 #define KITH_CONTROL_SEALING_H
 /*
- * Keeps secrets sealed to the current hosts, without a leader.
+ * Envelope encryption of secrets, with leaderless key distribution and rotation. To "seal to" a key is to encrypt for
+ * that public key; the ciphertext is a "box".
  *
- * Each value has a key of its own, which is sealed to a sealing key, which is sealed to each host (keyring.h). So a
- * host that joins costs one small row, however many secrets there are, and sealing again never opens a value.
+ * Each secret's value has its own data key. The data key is sealed to a shared sealing key, which in turn is sealed to
+ * each host (keyring.h). So a joining host costs one small row, however many secrets there are, and a rotation never
+ * decrypts a value.
  *
- * A host uses the latest sealing key that it holds. Of the live hosts that hold it, the one with the lowest id does the
- * following. The next one takes over if that has not happened after SEALING_TAKEOVER, and so on:
+ * A host uses the latest sealing key that it holds. The live holder with the lowest id does the following; after each
+ * SEALING_TAKEOVER without completion, the next holder steps in:
  *
- * - If a forgotten or revoked host holds the key, a new key is created. A host that is dead or has left may return,
- *   and stays a holder.
+ * - If a forgotten or revoked host holds the key, a new key is created. A host that is dead or has left may return, and
+ *   stays a holder.
  * - Every admitted host gets a box with the key. The boxes of removed hosts are deleted.
- * - Secrets that are sealed to earlier keys are sealed to this one.
+ * - Secrets that are sealed to earlier keys are resealed to the latest key.
  *
- * Each side of a partition may create a key; afterwards the later one wins, and the other is retired. Nothing is lost,
- * since only a host itself deletes its box, and only when a later key opens the same secrets for it.
+ * Each side of a partition may create a key; afterwards the later key wins, and the other is retired. Nothing is lost,
+ * since a member's box is deleted only by that member, once a later key opens the same secrets for it.
  *
- * Without keys (--insecure) all hosts use one key that anyone can derive. Nothing is done while there are no secrets.
+ * With --insecure all hosts use one key that anyone can derive. Nothing is done while there are no secrets.
  */
 #include "core/control/common/context.h"
 #include "core/control/secrets/keyring.h"

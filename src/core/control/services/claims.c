@@ -10,6 +10,7 @@ struct ulid claims_run_id(const struct ulid *service, int64_t run_ms)
     uint64_t ms = (uint64_t)run_ms,
              hash = hash64_pair(ulid_bytes(service), bytes_of(&ms, sizeof(ms)));
 
+    /* Layout: 6 bytes of time as in any ULID, 8 bytes of hash, and the last 2 bytes of the service's id. */
     for (size_t k = 0; k < 6; k++)
         id.b[k] = (uint8_t)(ms >> (40 - 8 * k));
     for (size_t k = 6; k < 14; k++)

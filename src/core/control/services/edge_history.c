@@ -135,6 +135,7 @@ static void add_service(struct edge_history *h, const struct catalog *c, const s
         change.command = all[k].command;
         add_spec_diff(h, change, ran, all[k].spec);
         ran = all[k].spec;
+        /* A rollback counts only if it happened while this version was the newest. */
         if (all[k].rollback_stamp <= change.stamp ||
             (k + 1 < n && all[k].rollback_stamp >= all[k + 1].stamp))
             continue;

@@ -1,12 +1,12 @@
 #ifndef KITH_CONTROL_EDGE_HISTORY_H
 #define KITH_CONTROL_EDGE_HISTORY_H
 /*
- * The history of the graph's declared edges, and the resulting versions of the graph: one for each command that changed
- * an edge, and one for each automatic rollback.
+ * The history of the service dependency graph, whose edges are the `needs` and `wants` of services. The graph gets a
+ * version for each command that changed an edge, and for each automatic rollback that did.
  *
  * Nothing is written when an edge changes. The history is derived from the versions of the services (versions.h), so
- * hosts with the same rows report the same history, also after a partition. These rows are deleted with their service:
- * if it ever had an edge, its part of the history is kept in table past_edges for EDGE_HISTORY_KEEP.
+ * hosts with the same rows report the same history, also after a partition. Those rows are deleted with their service:
+ * if the service ever had an edge, its part of the history is kept in table past_edges for EDGE_HISTORY_KEEP.
  */
 #include "core/control/catalog/catalog.h"
 #include "core/state/turn.h"

@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_FUNCTION_TEXT_H
 #define KITH_CONTROL_FUNCTION_TEXT_H
 /*
- * The value of ${messages.functions}, for the program that provides the functions: {"service": NAME, "functions":
- * [...]}. Each entry has the function's name and its settings from the service file.
+ * Prints the RPC functions that a service offers on the message bus, as JSON: {"service": NAME, "functions": [...]}.
+ * Each entry has the function's name and its settings from the service file. This is the value of
+ * ${messages.functions}, for the program that provides the functions.
  */
 #include "core/control/catalog/catalog.h"
 #include "lib/base/buf.h"
