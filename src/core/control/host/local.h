@@ -1,8 +1,12 @@
 #ifndef KITH_CONTROL_LOCAL_H
 #define KITH_CONTROL_LOCAL_H
 /*
- * The host's own record of a local instance. The instance's replicated row is derived from it, so call local_write()
- * after a change. `struct locals` owns the records, and each record owns its arenas.
+ * The host's in-memory record of an instance that is assigned to it, like the kubelet's state of a pod. An instance
+ * fills one slot (replica position) of a service, and keeps its id when its process restarts. A placement is the
+ * scheduler's row that assigns a slot to a host and an instance.
+ *
+ * The instance's replicated row is derived from the record, so call local_instance_publish() after a change. `struct
+ * local_instances` owns the records, and each record owns its arenas.
  */
 #include "core/control/host/backoff.h"
 #include "core/control/host/check_log.h"
@@ -36,19 +40,19 @@ enum rebind {
     REBIND_LOST,    /* stale, and the host no longer has the previous address */
 };
 
-/* For an instance that its slot's placement does not name (yield.h). */
+/* For an instance whose slot is now assigned to another instance (step_down.h). */
 enum yield_step {
     YIELD_CONFIRMING,   /* waiting for the named instance's host to confirm */
-    YIELD_DRAINING,     /* confirmed: this instance is removed from lookups */
+    YIELD_DRAINING,     /* confirmed: this instance is removed from service discovery */
     YIELD_RECONFIRMING, /* waiting for the second confirmation */
 };
 enum yield_response { YIELD_NO_RESPONSE, YIELD_YES, YIELD_NO };
 
-struct yield {          /* zeroed: not yielding */
-    uint64_t placement; /* hash of the placement that caused the yield */
+struct yield {          /* zeroed: not stepping down */
+    uint64_t placement; /* of the placement that names the other instance */
     enum yield_step step;
     enum yield_response response;
-    bool published;    /* the instance's row has `yields` set */
+    bool published;    /* the instance's row shows that it steps down */
     unsigned timeouts; /* of the second confirmation */
     kith_time next_us;
 };
@@ -96,6 +100,7 @@ struct lease {               /* zeroed: no lease */
     bool releasing;           /* the daemon must not exit before the release is decided */
     bool lapsed;              /* the instance is stopping because the lease was not renewed */
     bool awaits_previous;     /* the slot's previous instance may still run */
+    /* The fencing token. */
     uint64_t fence;
     kith_time until_us; /* the expiry, on the clock of turn.boot_us; 0: not known */
 };
@@ -121,7 +126,7 @@ struct local {
     bool run_grant_seen;      /* the run's grant has been read once */
     bool run_retried;         /* a host has failed to start it before */
     bool run_superseded;      /* the run was granted and will not start, which has been reported */
-    kith_time claim_retry_us; /* when the claim for the run is repeated */
+    kith_time claim_retry_us; /* when the request for the run's grant is repeated */
     int64_t ended_ms;         /* when `done` was set */
     uint64_t epoch;
     enum instance_state state;
@@ -142,11 +147,13 @@ struct local {
     struct ulid spec_id;             /* of `spec` */
     const struct service_spec *spec; /* of the current or next process; in spec_mem */
     struct arena spec_mem;
+    /* Hash of the endpoint values that the process was given. */
     uint64_t values_hash;
     uint64_t files_hash;  /* of the values in its files when they were last rendered */
     bool files_rendered;  /* this daemon has rendered the files */
     uint64_t names_hash;  /* of the private names last written to its /etc/hosts */
     uint64_t source_hash; /* of the last label of its output (log_source.h) */
+    /* A restart was requested if this differs from the service's stamp. */
     uint64_t restart_stamp;
     struct ulid
         adopted_spec; /* the version that it had started with before this daemon; zero: none */
@@ -163,7 +170,7 @@ struct local {
     uint64_t network_plan;
     enum rebind rebind;
     struct arena ports_mem;
-    struct effect_start run; /* argv and environment as resolved for the process; in run_mem */
+    struct effect_start run; /* argv and environment as resolved for the process; in launch_mem */
     struct arena run_mem;
     const struct bytes *waits; /* names of the services that the instance waits for; in waits_mem */
     uint32_t waits_n;
@@ -177,6 +184,7 @@ struct local {
     uint32_t devices;         /* bitmask of the host's devices assigned to it */
     bool out_of_memory;       /* the last exit was an OOM kill */
     uint32_t restarts, exits; /* `exits` counts only unexpected exits */
+    /* Explains the state to users. */
     struct buf reason;
     struct health health;   /* state of the readiness check (checking.h) */
     struct health liveness; /* state of the startup check, then of the liveness check */
@@ -231,7 +239,7 @@ TREE_FUNCTIONS(local_tree, local, by_id, local_compare)
 
 struct locals {
     struct local_tree tree;
-    bool has_requests;     /* some instance has a run claim or a lease request to send */
+    bool has_requests;     /* some instance must request a lease, or the grant for a job run */
     kith_time deadline_us; /* when host_reconcile() is due even without a change */
     struct ports ports;
 };

@@ -8,7 +8,7 @@
 
 struct local;
 
-/* Fills in i->run.source for a start, after launch_resolve(). */
+/* Fills in i->launch.source for a start, after launch_resolve(). */
 void log_source_prepare_start(const struct context *c, struct local *i);
 /* Updates the label of a running instance if it has changed. */
 void log_source_reconcile(const struct context *c, struct turn *t, struct local *i);

@@ -20,13 +20,13 @@
 struct mesh_trust { /* valid when zeroed, with no keys */
     struct sign_pair identity;
     bool has_keys;
-    bool derived;      /* `authority` and `own` are set */
+    bool derived;      /* `authority` and `own_row` are set */
     bool sent;         /* the daemon has received the list of CAs */
     bool changed;      /* a CA, member or key has changed since then */
     unsigned failures; /* consecutive MESH_TRUST_FAILS */
     struct mesh_authority authority;
     struct mesh_authority_row own;
-    struct arena mem; /* backs `own` */
+    struct arena mem; /* backs `own_row` */
 };
 
 void mesh_trust_deinit(struct mesh_trust *m);

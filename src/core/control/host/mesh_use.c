@@ -54,6 +54,7 @@ void mesh_use_update(struct endpoint_set *ep, const struct context *c, const str
         return;
     l->mesh_used = used;
     for (; name.len; name = mesh_addresses_next(c->mesh, name))
+        /* Skip the per-caller addresses. */
         if (!memchr(name.data, MESH_CALLED_BY, name.len))
             lookup_changes_add_name(&l->changes, name);
     relayed_touch(ep, c);

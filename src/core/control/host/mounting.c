@@ -52,6 +52,7 @@ bool mounting_is_used(const struct locals *locals, struct bytes name)
     return false;
 }
 
+/* Whether a job run in progress uses a volume that is part of `move`. */
 static bool has_job_run(const struct locals *locals, const struct context *c,
                         const struct ulid *move)
 {

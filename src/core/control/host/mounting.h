@@ -29,11 +29,11 @@ const char *mounting_stop_reason(const struct locals *locals, const struct conte
 /* Whether a process on this host has, or is about to have, a volume of this name. */
 bool mounting_is_used(const struct locals *locals, struct bytes name);
 
-/* Whether the lock applies to the instance, with or without a process. */
+/* Whether the lock of a backup or restore covers the instance's data, whether or not the instance has a process. */
 bool mounting_is_locked(const struct context *c, const struct data_lock *lock,
                         const struct local *i);
 
-/* In i->run, replaces the names of volumes by their ids. */
+/* In i->launch, replaces the names of volumes by their ids. */
 void mounting_resolve(const struct context *c, struct local *i);
 
 #endif

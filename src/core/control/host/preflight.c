@@ -30,6 +30,7 @@ uint64_t preflight_start(struct context *c, struct turn *t, const struct service
                                  .artifact = spec->artifact,
                                  .network.mark = spec->network.confined ? RULESET_CONFINED : 0,
                                  .network.mark_required = needs_mark(c, spec)});
+    /* The check is carried by the effect for data moves, as a pass of kind DATA_PASS_PROBE. */
     effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
                                          .wait = state_unstored_token(t->state),
                                          .move_data = {.number = ++c->last_transfer_id,

@@ -13,7 +13,7 @@
 
 struct local;
 
-/* Fills in i->run.files for a start, allocated in mem. */
+/* Fills in i->launch.files for a start, allocated in mem. */
 void rendering_prepare_start(const struct context *c, struct local *i, struct arena *mem);
 /* For PHASE_UP. Emits the files when their values change, and once after a daemon restart, since their last content
  * is then unknown. The daemon compares them with the files on disk. Lowers *at_us to when to call again. */

@@ -132,7 +132,8 @@ static uint32_t batch_size(const struct context *c, const struct service *s)
     return spec && spec->parallelism ? spec->parallelism : 1;
 }
 
-/* Slots that are unhealthy count as being replaced. The last healthy one stops only when a replacement is healthy. */
+/* Whether `parallelism` lets the instance be updated now. Unhealthy slots count against that limit. The last healthy
+ * instance stops only once a new instance is healthy. */
 static bool is_in_batch(const struct context *c, const struct service *s, const struct local *i,
                         const struct progress *p, bool starts_first)
 {
@@ -259,7 +260,8 @@ static void record_peak_healthy(const struct context *c, const struct service *s
         rollout->peak_healthy = healthy;
 }
 
-/* An instance without ports on the host's network may listen on a port that Kith does not know, or be a singleton. */
+/* Whether two instances can share a host's ports. A service on the host's network that declares no port may listen
+ * on a port that Kith does not know, or be a singleton. */
 static bool has_no_port_conflict(const struct service_spec *spec, enum update_order order)
 {
     for (uint32_t k = 0; k < spec->ports_n; k++) {
@@ -306,8 +308,8 @@ static bool needs_single_writer(const struct service_spec *spec, bool several)
     return false;
 }
 
-/* With several replicas, the others serve during a restart. An instance that uses ${slot} may treat it as a unique
- * identity. */
+/* Whether the replacement may start before the old instance stops. With several replicas that matters less, since
+ * the others serve during a restart. An instance that uses ${slot} may treat it as a unique identity. */
 static bool may_start_first(const struct context *c, const struct service *s, const struct local *i,
                             const struct service_spec *next)
 {
@@ -406,7 +408,7 @@ bool rolling_is_current(struct context *c, struct turn *t, struct local *i)
     return !s || !service_has_spec(s) || find_difference(c, t, i, s, &why, &at_us) == DIFF_NONE;
 }
 
-/* Whether another instance of the service became unhealthy after this one left the lookups. */
+/* Whether another instance of the service became unhealthy after this one was removed from service discovery. */
 static bool is_still_needed(const struct context *c, const struct turn *t, const struct service *s,
                             struct local *i)
 {
@@ -419,7 +421,7 @@ static bool is_still_needed(const struct context *c, const struct turn *t, const
     if (!p.healthy && p.wanted > 1 && !ulid_equal(&i->spec_id, &s->row.spec))
         return true;
     p.healthy++; /* count this instance */
-    /* Otherwise the others are just part of the same batch. */
+    /* Unhealthy instances within the batch size are expected: they are being updated too. */
     return !has_health_recovered(t, s, &i->rollout_wait, &p, &at_us) &&
            p.healthy + batch_size(c, s) <= p.wanted;
 }

@@ -143,7 +143,7 @@ void run_here_report_skipped(struct locals *locals, struct context *c, struct tu
     lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
 }
 
-/* The run's claim may still be in flight, or may have been granted while this host was down. */
+/* The request for the grant may still be in flight, or may have succeeded while this host was down. */
 static bool may_be_granted(const struct locals *locals, const struct turn *t, const struct local *i)
 {
     struct arena mem = {0};

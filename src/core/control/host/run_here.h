@@ -1,10 +1,10 @@
 #ifndef KITH_CONTROL_RUN_HERE_H
 #define KITH_CONTROL_RUN_HERE_H
 /*
- * A run of a job on its host. So that a run starts only once, the host requests a grant from a majority of the voters
- * (catalog/claims.h), until this or another host gets it. Once granted, the run starts and continues until it exits,
- * regardless of later placements or applies. The last RUN_HERE_KEPT runs of each job stay in the instance rows as its
- * history.
+ * The host's side of a job run (one execution of a job). So that a run starts only once, the host requests a grant, the
+ * exclusive permission to start it, from a majority of the voters (catalog/claims.h), until this or another host gets
+ * it. Once granted, the run starts and continues until it exits, regardless of later placements or applies. The last
+ * LOCAL_JOB_HISTORY_MAX runs of each job stay in the instance rows as its history.
  */
 #include "core/control/common/context.h"
 

@@ -21,6 +21,7 @@ bool slot_handover_is_leaving(const struct context *c, const struct local *i)
            !hold_is_stateful(i->spec) && i->slot.len != SLOT_NODE_LEN;
 }
 
+/* Passing this host as `to` ends or cancels the move. */
 static void set_move_target(struct context *c, struct turn *t, const struct local *i,
                             const struct ulid *to, bool moves_back, const char *why)
 {
@@ -87,6 +88,8 @@ void slot_handover_plan_move(struct place *place, struct context *c, struct turn
         confirm_or_move_back(c, t, i, p);
         return;
     }
+    /* Only a drain is left as a reason to move. It skips slots that have moved back, keep state in a host path, have
+     * no process, or already have a live target. */
     if (!p || !drains_has(&c->drains, &c->self) || p->row.returned ||
         hold_find_host_path(i->spec) || !instance_state_has_process(i->state) ||
         (is_moving_away(c, p) && node_is_alive(&c->catalog, &p->row.to)))

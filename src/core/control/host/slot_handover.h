@@ -1,12 +1,13 @@
 #ifndef KITH_CONTROL_SLOT_HANDOVER_H
 #define KITH_CONTROL_SLOT_HANDOVER_H
 /*
- * Slots that move from this host to another, because of their placement or a drain.
+ * The source host's side of moving a slot (one replica position of a service) to another host, because its placement
+ * names a target or this host is drained.
  *
- * Without persistent data, the instance is given up: the coordinator places another one, and this one stops once that
- * is healthy. With persistent data, the other host copies it first (arrival.h), then asks this host to stop the
- * instance for the last pass and to hand over the slot. Only this host can hand it over. Until then it may restart its
- * instance, if it receives nothing for SLOT_HANDOVER_HOLD.
+ * Without persistent data, the instance is marked as needing a replacement: the coordinator places a new instance, and
+ * the old one stops once the new one is healthy. With persistent data, the target host first copies the data
+ * (arrival.h). It then asks this host to stop the instance for a final copy pass, and to hand over the slot. Only this
+ * host can hand it over. Until then it may restart its instance, if the target sends nothing for SLOT_HANDOVER_TIMEOUT.
  *
  * A slot that was healthy before its move and cannot run on the new host moves back, once. A slot that mounts named
  * volumes follows them. The data of a job moves between two runs.
@@ -36,8 +37,8 @@ bool slot_handover_send_job(struct context *c, struct turn *t, const struct serv
                             const struct ulid *to, const struct ulid *cause);
 /* Whether the instance has failed to start on this host, and further attempts are pointless. */
 bool slot_handover_cannot_run(const struct local *i);
-/* Whether a handover forbids a start now. The hold lasts until *ret_until_us at least, unless the move is cancelled
- * or its target dies. */
+/* Whether a handover forbids a start now. If so, starts stay blocked until *ret_until_us at least, unless the move
+ * is cancelled or its target dies. */
 bool slot_handover_blocks_start(const struct context *c, const struct local *i, kith_time now_us,
                                 kith_time *ret_until_us);
 

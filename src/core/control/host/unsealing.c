@@ -16,7 +16,8 @@ static void add_words(struct run_secret *all, uint32_t *n, const char *placehold
         all[(*n)++] = (struct run_secret){.use.name = bytes_str(placeholder), .value = words[k]};
 }
 
-/* See run_secret in proto/run.toml for what distinguishes the parts. */
+/* Adds the encrypted parts of a specification: environment, files and command lines. See run_secret in
+ * proto/run.toml for what distinguishes them. */
 static void add_bundle(struct run_secret *all, uint32_t *n, const struct bundle *b)
 {
     for (uint32_t k = 0; k < b->env_n; k++)
@@ -71,7 +72,7 @@ bool unsealing_decrypt(struct context *c, struct turn *t, struct local *i, struc
         if (mounts_cluster_secret(m))
             opened = add_secret(c, t, i, all, (struct secret_use){.name = m->secret}, mem);
     }
-    /* Without its login the image may still be here, or on another host. */
+    /* A missing registry login is not an error: the image may already be here, or on another host. */
     struct run_secret login = {.use.name = spec->container.login};
 
     if (opened && login.use.name.len &&

@@ -1,7 +1,8 @@
 #ifndef KITH_CONTROL_UNSEALING_H
 #define KITH_CONTROL_UNSEALING_H
 /*
- * Decrypts an instance's secrets on its host, for one start.
+ * Decrypts an instance's secrets on its host, for one start. A secret is "sealed to" a host if it is encrypted so that
+ * the host's key can open it.
  */
 #include "core/control/host/local.h"
 
@@ -9,7 +10,7 @@
  * shows the reason. */
 bool unsealing_must_wait(struct context *c, struct turn *t, struct local *i);
 
-/* Decrypts the secrets into i->run, allocated in mem. Returns false, and fills in nothing, if a secret is
+/* Decrypts the secrets into i->launch, allocated in mem. Returns false, and fills in nothing, if a secret is
  * unavailable. */
 bool unsealing_decrypt(struct context *c, struct turn *t, struct local *i, struct arena *mem);
 /* Wipes the secrets. Call once the start effect has its own copy. */

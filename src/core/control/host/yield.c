@@ -3,7 +3,7 @@
 #include "core/control/catalog/lost.h"
 #include "core/control/common/context.h"
 
-/* Sets `yields` in the instance's row, which removes it from lookups. */
+/* Updates the instance's row. An instance that steps down is removed from service discovery. */
 static void publish_yield(struct context *c, struct turn *t, struct local *i, bool yields)
 {
     if (i->yield.published == yields)
@@ -104,7 +104,7 @@ bool yield_reconcile(struct context *c, struct turn *t, struct local *i, const s
     return false;
 }
 
-/* Whether another instance may stop in favour of `i`. A given-up instance may replace another given-up one, since it
+/* Whether another instance may stop in favour of `i`. If both need a replacement, `i` still qualifies, since it
  * keeps running until it has a successor itself. */
 static bool can_replace(const struct local *i, bool other_given_up)
 {

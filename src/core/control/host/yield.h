@@ -1,26 +1,26 @@
 #ifndef KITH_CONTROL_YIELD_H
 #define KITH_CONTROL_YIELD_H
 /*
- * Decides when a local instance stops in favour of another instance of its slot. After a partition, a slot may have
- * several instances, and its placement may have been written by an isolated host. So a placement alone never stops a
- * running instance. A local instance X keeps running until the host of the named instance W, asked directly, confirms
- * that
+ * Decides when a local instance steps down: stops in favour of another instance of the same slot (replica position).
+ * After a partition, a slot may have several instances, and its placement (the row that assigns it) may have been
+ * written by an isolated host. So a placement alone never stops a running instance.
  *
- *   W is healthy there, under this very placement, and is not about to stop;
- *
- * and X is unhealthy, is given up, or started after W. Then X is removed from lookups, and stops when W's host confirms
- * again YIELD_AFTER later. Without a response, X keeps running. So the oldest healthy instance of a slot never yields,
- * and a healthy instance yields only to a healthy one.
+ * The local instance steps down only if it is unhealthy, needs a replacement, or is younger than the placed instance.
+ * In addition, the placed instance's host must confirm that its instance is healthy, under the same placement, and not
+ * about to stop. The local instance is then removed from service discovery, and stops after a second confirmation
+ * STEP_DOWN_DRAIN_TIME later. Without a response it keeps running. So the oldest healthy instance of a slot stays, and
+ * a healthy instance steps down only for another healthy instance.
  */
 #include "core/control/host/local.h"
 
 struct context;
 struct lost;
 
-#define YIELD_AFTER (1 * KITH_SEC) /* time out of lookups before the instance is stopped */
+/* Time out of service discovery before the instance is stopped. */
+#define YIELD_AFTER (1 * KITH_SEC)
 #define YIELD_RETRY (1 * KITH_SEC) /* interval for repeating the request to the other host */
-/* YIELD_RETRY doubles whenever the second confirmation times out. A slow host would otherwise never confirm in time,
- * and the instance would leave and enter the lookups forever, which adds to the load of all hosts. */
+/* STEP_DOWN_RETRY doubles whenever the second confirmation times out. A slow host would otherwise never confirm in
+ * time, and the instance would leave and enter service discovery forever, which adds to the load of all hosts. */
 #define YIELD_DOUBLINGS_MAX 5
 
 /* For an instance whose process is up, when `p` names another instance on another host. Returns true if it must stop
@@ -30,7 +30,7 @@ bool yield_reconcile(struct context *c, struct turn *t, struct local *i, const s
 /* Like yield_reconcile(), when `p` names a replacement on this host. */
 bool yield_reconcile_local(struct locals *locals, struct context *c, struct turn *t,
                            struct local *i, const struct placement *p, kith_time *at_us);
-/* Cancels any yield. Call when the placement names this instance or none. */
+/* Call when the placement names this instance or none. */
 void yield_cancel(struct context *c, struct turn *t, struct local *i);
 
 /* Whether a start must wait because the slot's previous instance still responds or is being probed. This applies to

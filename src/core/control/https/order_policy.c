@@ -171,6 +171,7 @@ bool order_policy_begin(struct site_certificate *cert, const struct state *state
     int64_t *times = arena_array(mem, RECENT_MAX, sizeof(*times));
     uint32_t n = 0;
 
+    /* If the list is full, drop its oldest entry. */
     for (uint32_t i = row->ordered_ms_n == RECENT_MAX; i < row->ordered_ms_n; i++)
         times[n++] = row->ordered_ms[i];
     times[n++] = now_ms;

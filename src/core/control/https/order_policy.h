@@ -22,8 +22,8 @@
 
 /* The time of the next attempt. It may be in the past. */
 int64_t order_policy_due_ms(const struct site_certificate *cert, const struct https_settings *s);
-/* The extra wait after another host's lease has expired. `unfinished` is the number of consecutive claims without a
- * result. */
+/* The extra wait before taking over an order whose lease has expired on another host. `unfinished` is the number of
+ * consecutive leases that ended without a result. */
 int64_t order_policy_takeover_ms(const struct site_certificate *cert, uint64_t unfinished,
                                  int64_t now_ms);
 

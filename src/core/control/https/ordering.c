@@ -14,6 +14,7 @@
 #define RESUME_WAIT         (2 * KITH_SEC) /* the row with the result may arrive after the lease */
 #define WRITE_PAUSE         (5 * KITH_SEC) /* after a write that failed */
 
+/* The arguments and scratch memory of one call into this module. */
 struct pass {
     struct ordering *o;
     struct key_store *store; /* NULL while a result is handled */
@@ -64,6 +65,7 @@ static void release_task(struct pass *p, struct order_task *task)
 
 /* ---- choosing the ordering host ---- */
 
+/* A host reports that it lacks lego with an empty row of this id in the certificate table. */
 static struct ulid no_lego_row_id(const struct ulid *node, struct arena *mem)
 {
     return certificate_id(bytes_str(arena_printf(mem, "no lego on %s", ulid_text(node).s)));
@@ -407,6 +409,7 @@ static bool has_account(const struct pass *p)
     return p->all->settings.account && p->all->account.row.account == p->all->settings.account;
 }
 
+/* Continues an order whose lease this host holds without a task, as after a restart. */
 static void resume_task(struct pass *p, const struct site_certificate *cert)
 {
     const struct observed_lease *lease = ordering_find_unfinished(&p->c->catalog, cert);

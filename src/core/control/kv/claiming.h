@@ -1,11 +1,13 @@
 #ifndef KITH_CONTROL_CLAIMING_H
 #define KITH_CONTROL_CLAIMING_H
 /*
- * A claim is a request for the exclusive right to start a job run (catalog/claims.h) or to hold a lease (host/lease.h).
- * This module sends this host's claims to the Paxos proposer, which decides with a majority of the voters (proposer.h).
+ * Requests grants (grants.h): the exclusive permission to start a job run (catalog/claims.h) or to hold a lease
+ * (host/lease.h). Such a request, a "claim" on the wire, goes to the Paxos proposer, which decides with a majority of
+ * the voters (proposer.h).
  *
- * There is no response: the result is a row that replicates to every host. Until the row arrives, a run claim is
- * repeated every CLAIMING_RETRY; duplicates leave the row unchanged. The owners of leases schedule their own retries.
+ * There is no response: the result is a row that replicates to every host. Until the row arrives, the request for a run
+ * is repeated every GRANT_REQUEST_RETRY; duplicates leave the row unchanged. The owners of leases schedule their own
+ * retries.
  */
 #include "core/state/turn.h"
 #include "core/wire/gen/service.h"
@@ -16,7 +18,7 @@ struct context;
 struct key_store;
 struct locals;
 
-/* Sends the run claims and lease requests that are due. Returns when to call again. */
+/* Sends the local instances' run and lease requests that are due. Returns when to call again. */
 kith_time claiming_reconcile(struct key_store *store, struct locals *locals, struct context *c,
                              struct turn *t);
 /* Proposes a row of table lease, for any kind of lease. */

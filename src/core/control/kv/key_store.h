@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_KEY_STORE_H
 #define KITH_CONTROL_KEY_STORE_H
-/* Keys, locks and sessions: the interdependent parts of this directory. */
+/* The state of the cluster's Consul-style key-value store on this host: keys, locks, sessions and Paxos. The parts
+ * depend on each other, so their functions take the whole struct. Start reading at kv_server.h. */
 #include "core/control/kv/control_keys.h"
 #include "core/control/kv/forwarding.h"
 #include "core/control/kv/keyfeed.h"

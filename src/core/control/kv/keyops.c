@@ -247,7 +247,7 @@ static void apply_grant(struct op_context *ctx, struct key_view *v)
         fail_op(ctx, why);
 }
 
-/* ---- trees ---- */
+/* ---- trees: all keys with a prefix ---- */
 
 /* Loads all keys with this prefix into the views. */
 static void load_tree(struct keyops *o, struct bytes prefix)
@@ -420,7 +420,7 @@ void keyops_apply(struct keyops *o, const struct key_op *ops, uint32_t n,
         o->views[before->at] = before->view;
 }
 
-/* ---- drafting the rows ---- */
+/* ---- encoding the rows ---- */
 
 struct drafting {
     struct keyops *o;
@@ -428,7 +428,7 @@ struct drafting {
     uint32_t n;
 };
 
-/* An empty value deletes the row. Returns the draft's timestamp in *ret_stamp. */
+/* An empty value deletes the row. Returns the new record's timestamp in *ret_stamp. */
 static int draft_row(struct drafting *ctx, enum table_id table, struct bytes key,
                      const struct buf *value, uint64_t *ret_stamp)
 {

@@ -1,13 +1,14 @@
 #ifndef KITH_CONTROL_KEYOPS_H
 #define KITH_CONTROL_KEYOPS_H
 /*
- * The semantics of operations on keys, applied to this host's rows and to the results of the preceding operations.
- * Source of the operations: Consul's KV and transaction API, 1.15. It decides whether they succeed, all or none, and
- * what to write, but writes nothing. Pure; the proposer has already brought the rows up to date (proposer.h).
+ * Evaluates key-value transactions, with the operations of Consul's KV and transaction API, 1.15. Each operation sees
+ * this host's rows and the results of the preceding operations. The module decides whether a transaction succeeds, as a
+ * whole, and which rows to write, but writes nothing. The proposer has already brought the rows up to date
+ * (proposer.h).
  *
- * A key's index is the timestamp of the last write to it or to its lock. Clients have it in the form of hlc_index(),
- * older clients as the timestamp itself, and either form is accepted. A lock is a separate row from the key's, so plain
- * writes never touch it.
+ * A key's index is the HLC timestamp of the last write to the key or its lock. Clients have it in the form of
+ * hlc_index(), older clients as the timestamp itself, and either form is accepted. A lock is a separate row from the
+ * key's, so plain writes never touch it.
  */
 #include "core/control/kv/grants.h"
 #include "core/wire/gen/service.h"
@@ -52,14 +53,14 @@ struct keyops_outcome { /* in mem */
     uint32_t errors_n; /* 0: all operations succeeded */
 };
 
-/* Applies a transaction on top of the earlier ones in `o`. If one operation fails, none takes effect. */
+/* Applies a transaction on top of the earlier ones in `batch`. If one operation fails, none takes effect. */
 void keyops_apply(struct keyops *o, const struct key_op *ops, uint32_t n,
                   struct keyops_outcome *ret);
-/* Whether any of `ops` touches a key that an earlier transaction in `o` has changed. */
+/* Whether any of `ops` touches a key that an earlier transaction in `batch` has changed. */
 bool keyops_has_conflict(const struct keyops *o, const struct key_op *ops, uint32_t n);
 
-/* Returns the rows to write as drafts (encoded but not applied; see state.h), allocated in o->mem, and updates the
- * views' timestamps. Returns 0, or an error of state_draft(). */
+/* Returns the rows to write, encoded but not applied, in batch->mem, and updates the views' timestamps. Returns 0,
+ * or an error of state_draft(). */
 int keyops_draft(struct keyops *o, struct bytes **ret, uint32_t *ret_n);
 
 /* Whether the key exists and has this index, in either form. */

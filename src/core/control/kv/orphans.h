@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_ORPHANS_H
 #define KITH_CONTROL_ORPHANS_H
 /*
- * Handles orphans: sessions whose host is down. The first live host by rendezvous hashing of the session's id (place.h)
- * is responsible, as long as a majority of the voters is alive (catalog/voters.h).
+ * Handles orphans: sessions whose host is down. The first live host by rendezvous hashing of the session's id
+ * (coordinator.h) is responsible, as long as a majority of the voters is alive (catalog/voters.h).
  *
  * When a client renews an orphan, the responsible host takes it over: it writes its own row with `moves` incremented,
  * and tracks the TTL. If the takeover turns out to be void (session_index.h), the session ends.

@@ -107,8 +107,8 @@ static bool carries_row(const struct keys_ask *ask, const struct row *row)
     return false;
 }
 
-/* If the request lacks the row that ends the session, other voters may not know of the end, and could still confirm
- * a renewal. */
+/* Whether this voter must veto the release of the session's locks. If the request lacks the row that ends the
+ * session, other voters may not know of the end, and could still confirm a renewal. */
 static bool may_be_in_use(struct key_store *store, struct context *c, struct turn *t,
                           const struct keys_ask *ask, const struct ulid *session)
 {

@@ -44,7 +44,8 @@ bool renewals_need_quorum(const struct context *c);
  * renewal, or fails. */
 void renewals_begin(struct key_store *store, struct context *c, struct turn *t,
                     const struct incoming *in, bool forwarded, const struct ulid *session);
-/* Records that no earlier voter set can have released the locks of this local session. */
+/* Records that no earlier voter set can have released the locks of this local session, so that half of the current
+ * voters suffice to confirm its renewals. */
 void renewals_mark_proven(struct key_store *store, const struct context *c,
                           const struct ulid *session);
 /* Messages confirm_renewal and renewal_confirmed. */

@@ -1,10 +1,10 @@
 #ifndef KITH_CONTROL_SESSION_INDEX_H
 #define KITH_CONTROL_SESSION_INDEX_H
 /*
- * An index of the rows of table session, by session. A "place" is one host's row for a session; the tree owns the
- * places. Most sessions have one row, on the host where they were opened. While that host is down, another may take the
- * session over (orphans.h) with its own row. Of several rows, the one with the most moves wins, then the one with the
- * larger node id.
+ * An index of the rows of table session, by session id. An entry describes one host's row for a session; the tree owns
+ * the entries. Most sessions have one row, on the host where they were opened. While that host is down, another may
+ * take the session over (orphan_sessions.h) with its own row. Of several rows, the one with the highest `moves` wins,
+ * then the one with the larger node id.
  */
 #include "core/state/turn.h"
 #include "lib/base/tree.h"

@@ -44,7 +44,8 @@ void sessions_start(struct key_store *store, struct context *c, struct turn *t);
 /* A row of table session has changed. */
 void sessions_on_row(struct key_store *store, struct context *c, struct turn *t,
                      const struct row *row);
-/* Ends this host's expired sessions, and its watched sessions if it is considered dead. Returns when to call again. */
+/* Ends this host's expired sessions and, if the host is considered dead, those that depend on its health. Returns
+ * when to call again. */
 kith_time sessions_reconcile(struct key_store *store, struct context *c, struct turn *t);
 
 /* Requests of clients: open_session, renew_session, end_session. */

@@ -1,7 +1,8 @@
 #ifndef KITH_CONTROL_NETWORK_HOST_BLOCKS_H
 #define KITH_CONTROL_NETWORK_HOST_BLOCKS_H
 /*
- * Assigns /24 blocks of the private range to hosts. A host claims its block in its own row, without a quorum.
+ * Assigns each host a block, a /24 subnet of the private range, for its containers, like a node's pod CIDR in
+ * Kubernetes. A host claims its block by writing it into its own row, without a quorum.
  *
  * The first private service makes all hosts claim concurrently. So each host computes a hash-based assignment for the
  * members without a block, in id order, and claims its own: hosts with the same member list never collide. After a

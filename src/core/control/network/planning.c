@@ -137,6 +137,7 @@ static struct backends select_backends(struct builder *b, const struct container
     return ret;
 }
 
+/* The addresses are sorted, so those in this host's block are adjacent. */
 static struct backends prefer_local(const struct builder *b, struct backends all)
 {
     struct backends here = {0};
@@ -230,7 +231,7 @@ static void finish_ports(struct builder *b)
     b->plan->ports_n = kept;
 }
 
-/* plan->services has the order of in->services, until finish_services(). */
+/* plan->services has the order of planner->services, until finish_services(). */
 static struct plan_service *fill_services(struct builder *b)
 {
     const struct private_services *all = b->in->services;
@@ -265,7 +266,7 @@ static void finish_services(struct builder *b, struct plan_service *list)
     }
 }
 
-/* ---- addresses and names per link group ---- */
+/* ---- addresses and names per link group (containers with the same stack and networks) ---- */
 
 struct ranked_name {
     struct plan_name name;
@@ -484,6 +485,7 @@ static void fill_containers(struct builder *b, const struct plan_service *backen
         if (!by_address[k])
             continue;
         list[n] = fill_container(b, by_address[k]);
+        /* Fill each link group once, at its first container. */
         while (list[first].group != list[n].group)
             first++;
         if (first == n++)
@@ -538,6 +540,7 @@ static void allow_same_stack(struct builder *b, const struct network_attachment 
         PUSH(&b->confined, member);
 }
 
+/* Lists the private addresses that each confined instance (spec_isolation.h) may reach: those of its own stack. */
 static void fill_confined(struct builder *b)
 {
     const struct state *state = b->in->turn->state;

@@ -7,6 +7,7 @@
 #include "core/control/catalog/instances.h"
 #include "lib/base/time.h"
 
+/* The initial delays. */
 #define AVOID_REFUSED (1 * KITH_SEC)
 #define AVOID_FAILED  (60 * KITH_SEC)
 /* Maximum backoff after failures. After refusals the maximum is AVOID_FAILED, because retrying is cheap. */

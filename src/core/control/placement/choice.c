@@ -30,8 +30,8 @@ struct rules {
     struct bytes image; /* the image reference; set only for the failover of a container */
 };
 
-/* Whether an instance of the slot runs on `node` (anywhere if NULL), even one that was given up. A second instance
- * there would share its data and fail with it. */
+/* Whether an instance of the slot runs on `node` (anywhere if NULL), even one that must leave its host. A second
+ * instance there would share its data and fail with it. */
 static bool is_slot_running(const struct catalog *c, const struct vacancy *v,
                             const struct ulid *node)
 {
@@ -66,7 +66,8 @@ static struct rules rules_of(struct place *place, const struct context *c, const
     };
 }
 
-/* Checks the one-per-host limit. The slot's own previous instance may still be in the tally, and does not count. */
+/* Checks the one-per-host limit. The host's count may still include the slot's own previous instance, which is
+ * ignored. */
 static bool has_other_instance(const struct rules *r, const struct tally_host *h)
 {
     const struct placement *previous = r->vacancy->previous;
@@ -193,6 +194,7 @@ const struct tally_host *choice_find_best(struct place *place, const struct cont
         if (renews && ulid_equal(&h->node, &v->previous->row.node))
             return h; /* a replacement stays on its host */
         int order = best ? compare_hosts(&rules, h, best) : -1;
+        /* The score only breaks ties, so it is computed on demand. */
         uint64_t score = order ? 0 : tally_score(v->service, &v->slot, h);
 
         if (!order && !best_score)

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_CHOICE_H
 #define KITH_CONTROL_CHOICE_H
 /*
- * Chooses the host for a vacancy: a slot (replica position) that needs an instance. It picks the best-ranked host in
- * the tally (per-host resource accounting, rank.h) that no rule excludes. The same rules make placement decisions
- * (place.h), explain why a host does not have a slot, and predict the effect of losing hosts (what_if.h).
+ * Selects the host for a slot (replica position) that needs an instance, like the filter and score steps of
+ * kube-scheduler. It picks the best-ranked host (rank.h) that no rule excludes. The same rules make placement decisions
+ * (scheduler.h), explain why a host does not have a slot, and predict the effect of losing hosts (what_if.h).
  */
 #include "core/control/placement/rank.h"
 #include "core/control/placement/vacancy.h"
@@ -28,7 +28,7 @@ enum choice {
 
 /* Whether a host can run only one instance of the service, because of place.apart or a fixed host port. */
 bool choice_is_one_per_host(const struct service_spec *spec);
-/* Evaluates one host. `holder` is the host that the slot's data binds it to, or NULL. */
+/* Evaluates one host. `data_host` is the host that the slot's data binds it to, or NULL. */
 enum choice choice_evaluate(struct place *place, const struct context *c, const struct turn *t,
                             const struct vacancy *v, const struct tally_host *h,
                             const struct ulid *holder);

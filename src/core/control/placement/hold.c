@@ -157,6 +157,7 @@ void hold_fill_placement(const struct catalog *c, const struct service *s,
         row->data = current.lineage;
         row->data_node = current.node;
     } else {
+        /* The slot starts on a host without its data: a new lineage, named after the instance. */
         row->data = row->instance;
         row->data_from = ulid_is_zero(&current.lineage) ? previous->row.instance : current.lineage;
     }

@@ -5,7 +5,7 @@
  */
 #include "core/control/placement/rank.h"
 
-/* Reuse one `tally` for several services, so that the totals are computed only once. */
+/* Reuse one `ranking` for several services, so that the totals are computed only once. */
 void host_fit_explain(struct buf *out, const struct catalog *c, const struct service *s,
                       struct tally *tally);
 /* Whether some live host satisfies the resource, tag and affinity requirements of one instance. */

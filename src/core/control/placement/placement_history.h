@@ -17,7 +17,7 @@
 #define HISTORY_STARTS_MAX                                                                         \
     32u /* At this many starts of a slot on a host, both counts are halved, so that old results decay. */
 
-/* Adds the service's start history to the hosts of the tally. */
+/* Adds the service's start history to each host of `t`. */
 void placement_history_count(struct tally *t, const struct service *s);
 /* Computes the per-host start counts (`struct fared`) for a slot's next placement, on `node`. Returns the number of
  * entries. */

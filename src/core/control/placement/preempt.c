@@ -82,7 +82,7 @@ uint32_t preempt_choose(struct preempt_candidate *all, uint32_t n,
 
 /* ---- choosing the host ---- */
 
-/* An instance that is placed on host number `host` of the tally. */
+/* A candidate and the index of the host that it is placed on. */
 struct placed_candidate {
     size_t host;
     struct preempt_candidate candidate;
@@ -210,7 +210,8 @@ const struct tally_host *preempt_find_host(struct place *place, const struct con
 
     if (!spec->priority || has_pending_slot(&c->catalog, v->service))
         return NULL;
-    struct arena mem = {0}; /* not the tally's arena, which lives as long as the slot waits */
+    /* A temporary arena: the scheduler's own lives as long as the slot waits. */
+    struct arena mem = {0};
     struct placed_candidate *all = list_candidates(&c->catalog, tally, spec, &n, &mem);
     struct preempt_candidate *here = arena_array(&mem, n, sizeof(*here));
 

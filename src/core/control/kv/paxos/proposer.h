@@ -2,8 +2,8 @@
 #define KITH_CONTROL_PROPOSER_H
 /*
  * The Paxos proposer. Decides conditional operations on keys: compare and set, locks, transactions. There is one
- * proposer at a time, the first live voter by rendezvous hashing of a fixed id (place.h). The other hosts forward their
- * clients' requests to it (control_keys.h).
+ * proposer at a time, the first live voter by rendezvous hashing of a fixed id (coordinator.h). The other hosts forward
+ * their clients' requests to it (control_keys.h).
  *
  * Two proposers never make conflicting decisions, even when hosts disagree about who the proposer is, and despite
  * losses, delays and restarts. A decision takes three rounds, each answered by a majority of the voter set, counting
@@ -87,7 +87,7 @@ struct proposer {                           /* valid and idle when zeroed */
     bool merge_failed;     /* a responder's row could not be merged, because a clock is wrong */
     struct bytes *records; /* in mem: the accepted value found, then the value to propose */
     uint32_t records_n;
-    struct proposer_work *work; /* in mem */
+    struct proposer_work *work; /* the decoded batch and its outcomes; in mem */
     struct arena mem;
     uint64_t token; /* requests are sent only after this local write is on disk */
     kith_time sent_us, deadline_us, backoff_until_us;

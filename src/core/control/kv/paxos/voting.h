@@ -89,8 +89,8 @@ struct voting_count {
 };
 void voting_count_digests(struct voting_count *count, const struct keys_told *response);
 
-/* Drafts the record of the next set, in mem. Returns false if no change is due, or some digest has not yet been
- * equal on `needed` members. */
+/* Encodes the record of the next set, in mem, without applying it. Returns false if no change is due, or some digest
+ * has not yet been equal on `needed` members. */
 bool voting_draft_set(struct key_store *store, struct context *c, struct turn *t,
                       const struct voting_count *count, uint32_t needed, struct arena *mem,
                       struct bytes *ret);
