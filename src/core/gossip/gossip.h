@@ -1,9 +1,13 @@
 #ifndef KITH_GOSSIP_GOSSIP_H
 #define KITH_GOSSIP_GOSSIP_H
 /*
- * The membership part of the state machine: joining (joiner.h), failure detection (detect.h), subscriptions and
- * broadcast (overlay.h), and admission of keys (admit.h). src/core/peer needs only this header. The others describe
- * what each part decides.
+ * The gossip layer of a peer, comparable to Serf in Nomad: joining (joiner.h), failure detection (detect.h), broadcast
+ * (overlay.h), admission of keys (admit.h), pub/sub (topics.h) and load reports (loadcast.h). This header is the facade
+ * that src/core/peer calls.
+ *
+ * A frame is one network message, and a row is one record of the replicated state. The layer does no I/O: each call
+ * gets the current turn (the clock, state and output queue for one event), and queues effects for the daemon to
+ * execute. gossip_new() borrows its arguments.
  */
 #include "core/state/members.h"
 #include "core/state/sync.h"
@@ -70,8 +74,9 @@ void gossip_on_check_result(struct gossip *g, struct turn *t, const struct event
 bool gossip_must_rejoin(const struct gossip *g, uint64_t *ret_stamp);
 /* Announces in this peer's member row that it leaves. `back_us` is the expected absence, or 0 to leave permanently. */
 void gossip_leave(struct gossip *g, struct turn *t, kith_time back_us);
-/* Pub/sub across bridges (topics/topics.h). In order: set this peer's own subscriptions, get the messages received
- * for them, clear those messages, and inject a message from another cluster. */
+/* Pub/sub across bridges (links to other clusters). The tap captures this cluster's messages for export
+ * (topics/topics.h). In order: set the tap's patterns, borrow the captured messages, clear them, and inject a
+ * message from another cluster. */
 void gossip_listen(struct gossip *g, struct turn *t, const struct bytes *patterns, size_t n);
 uint32_t gossip_inbox(const struct gossip *g, const struct topic_message **ret);
 void gossip_clear_inbox(struct gossip *g);

@@ -1,6 +1,7 @@
 #ifndef KITH_VIEW_ACCESS_FIELDS_H
 #define KITH_VIEW_ACCESS_FIELDS_H
-/* The output fields of roles, tokens, issuers, secrets and the cluster's keys. */
+/* The table columns and JSON fields (column.h) of roles, access tokens, login issuers, secrets and rotations of the
+ * cluster's keys. */
 #include "formats/view/column.h"
 
 /* may_told is the result of a permission check, and identity_told is the caller's identity. */

@@ -52,6 +52,7 @@ static json_t *get_json_member(const void *item, const char *name)
     return value ? json_incref(value) : json_null();
 }
 
+/* Defines NAME_of(), which returns the JSON member NAME of a log line. */
 #define MEMBER(name)                                                                               \
     static json_t *name##_of(const void *item)                                                     \
     {                                                                                              \
@@ -120,6 +121,7 @@ static const struct column line_items[] = {
     COMPUTED("TRACE", trace, true),
     COMPUTED("COMMAND", command, true),
 };
+/* A placeholder type for COLUMNS(). All columns are computed, so only the item size is needed. */
 static const struct wire_struct line_struct = {.size = sizeof(json_t *)};
 static COLUMNS(line, line);
 

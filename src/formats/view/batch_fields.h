@@ -1,7 +1,8 @@
 #ifndef KITH_VIEW_BATCH_FIELDS_H
 #define KITH_VIEW_BATCH_FIELDS_H
-/* The output fields of commands with their history and steps, of a service's changes, of references and of the
- * cluster state, for reply_fields.c. */
+/* The table columns and JSON fields (column.h) of commands (recorded changes to the cluster) with their history and
+ * steps, of who changed a service (blame), of references between objects, and of the replicated tables and their
+ * stale rows. */
 #include "formats/view/column.h"
 
 extern const struct columns command_columns, blame_columns, ref_columns, table_columns,

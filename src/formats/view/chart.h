@@ -10,8 +10,7 @@
 #define CHART_LABEL_WIDTH 12 /* width of the y-axis labels */
 #define CHART_MIN_WIDTH   20
 
-/* Prints a value with its unit: 12.5 %, 1.5 GiB, 3 ms. `value` is in thousandths, except for byte units. "Figure" is
- * the wire name for a metric. */
+/* Prints a value with its unit: 12.5 %, 1.5 GiB, 3 ms. `value` is in thousandths, except for byte units. */
 void chart_print_value(struct buf *out, enum figure_unit unit, uint64_t value);
 
 /* Draws each series, scaled from 0 to its maximum, followed by its forecast if it has one. `columns` is the

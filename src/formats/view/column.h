@@ -1,8 +1,9 @@
 #ifndef KITH_VIEW_COLUMN_H
 #define KITH_VIEW_COLUMN_H
 /*
- * One field of a response: a single definition for both JSON and tables. A value is built once, as JSON, and a table
- * cell is that JSON formatted for people.
+ * A column describes one output field of a daemon's response, for both JSON and tables. Responses are wire structs:
+ * generated message types whose fields can be looked up by name at run time. A value is built once, as JSON, and a
+ * table cell is that JSON formatted for people.
  */
 #include "core/wire/value.h"
 #include "lib/base/buf.h"

@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+/* The 97.5 % quantile of the standard normal distribution. */
 #define Z_975 1.959964
 
 double flag_outcome_mean(const struct flag_arm *arm)
@@ -9,6 +10,7 @@ double flag_outcome_mean(const struct flag_arm *arm)
     return (double)arm->sum / (double)arm->scores / 1000;
 }
 
+/* Scores are in thousandths, and the sum of their squares is a 128-bit integer in two halves. */
 static double variance_of_mean(const struct flag_arm *arm)
 {
     long double n = arm->scores, sum = arm->sum;

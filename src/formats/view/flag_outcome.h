@@ -1,8 +1,8 @@
 #ifndef KITH_VIEW_FLAG_OUTCOME_H
 #define KITH_VIEW_FLAG_OUTCOME_H
 /*
- * The result of an experiment: the difference of two means with its 95 % confidence interval, by Welch's standard
- * error. It assumes one score per user, and a single evaluation at a time chosen in advance.
+ * The result of a feature flag's A/B experiment: the difference of two mean scores with its 95 % confidence interval,
+ * by Welch's standard error. It assumes one score per user, and a single evaluation at a time chosen in advance.
  */
 #include "core/wire/gen/flag.h"
 

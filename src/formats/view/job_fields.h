@@ -1,6 +1,6 @@
 #ifndef KITH_VIEW_JOB_FIELDS_H
 #define KITH_VIEW_JOB_FIELDS_H
-/* The output fields of jobs and their runs. */
+/* The table columns and JSON fields (column.h) of jobs and their runs, and of the response to starting a run. */
 #include "formats/view/column.h"
 
 extern const struct columns job_columns, job_begun_columns;

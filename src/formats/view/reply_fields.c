@@ -64,7 +64,6 @@ static json_t *member_rtt(const void *item)
                                   : json_null();
 }
 
-/* `back_ms` is when a restarting member is expected back, and `rests_ms` is when its quarantine ends. */
 static json_t *member_state(const void *item)
 {
     const struct member_info *m = item;
@@ -216,6 +215,7 @@ static json_t *conflict_id(const void *item)
     return json_sprintf("%016llx", (unsigned long long)c->id);
 }
 
+/* A conflict between two concurrent writes: "lost" is the overwritten value, and "held" is the value that won. */
 static const struct column conflict_items[] = {
     {.name = "id", .title = "ID", .as = COLUMN_COMPUTED, .make = conflict_id},
     {.name = "table", .title = "TABLE", .field = "table"},
@@ -354,6 +354,7 @@ static const struct column session_items[] = {
 };
 static COLUMNS(session, session_info);
 
+/* The response that identifies a single session. */
 static const struct column session_told_items[] = {
     {.name = "id", .title = "ID", .field = "id"},
     {.name = "node", .title = "NODE", .field = "node"},

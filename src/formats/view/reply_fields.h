@@ -1,7 +1,7 @@
 #ifndef KITH_VIEW_REPLY_FIELDS_H
 #define KITH_VIEW_REPLY_FIELDS_H
 /*
- * The output of each response, as data: its fields, their names and their columns. JSON names are a stable interface
+ * Maps each kind of daemon response to its table columns and JSON fields (column.h). JSON names are a stable interface
  * for scripts (docs/architecture.md and `kith --help` list the guaranteed ones): fields may be added, but are never
  * renamed.
  */

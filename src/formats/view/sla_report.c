@@ -26,7 +26,8 @@ struct sla_attainment sla_compute_attainment(const struct history_values_series 
         for (uint32_t k = 0; k < series[i]->values_n; k++) {
             if (!series[i]->values[k])
                 continue;
-            sum += series[i]->values[k] - 1; /* thousandths of a percent: up to 100,000 */
+            /* Thousandths of a percent, stored plus 1; 0 means no sample. */
+            sum += series[i]->values[k] - 1;
             known++;
         }
     }

@@ -27,6 +27,7 @@ static void put_line(struct buf *out, const struct alert_info *a)
     buf_str(out, ")\n");
 }
 
+/* `omitted` alerts are in the list but were not printed. `more` alerts are firing but are not in the list. */
 static void put_omitted_counts(struct buf *out, uint32_t omitted, uint32_t more)
 {
     if (omitted)

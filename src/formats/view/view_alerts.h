@@ -1,7 +1,7 @@
 #ifndef KITH_VIEW_ALERTS_H
 #define KITH_VIEW_ALERTS_H
-/* The notifications that alert receivers get (docs/guides/operate/alerting.md). Names and texts from users are
- * escaped. */
+/* Formats alert notifications for webhooks, Alertmanager and email (docs/guides/operate/alerting.md). Names and
+ * texts from users are escaped. */
 #include "core/wire/gen/alert.h"
 #include "lib/base/buf.h"
 

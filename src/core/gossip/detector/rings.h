@@ -1,14 +1,15 @@
 #ifndef KITH_GOSSIP_RINGS_H
 #define KITH_GOSSIP_RINGS_H
 /*
- * Assigns observers to members. Every peer computes the same assignment from the same list of live members.
+ * Assigns observers to members. An observer is a peer that probes a member, its subject, to detect a failure. Every
+ * peer computes the same assignment from the same list of live members.
  *
  * The members are arranged on a ring in pseudo-random order (a hash of the id). A member's observers are the
  * rings_observer_count() members that follow it, or all if there are fewer. So of any two observers of a member, one
- * also observes the other. The connection for their reports therefore already exists, and it is known without a request
- * whether one of them is silent. A small cluster uses few observers, because each connection and probe is a larger part
- * of a peer's cost there. From RINGS_OBSERVERS * RINGS_PER_OBSERVER members on there are RINGS_OBSERVERS. Source: Rapid
- * (Suresh et al., 2018) for observers on rings.
+ * also observes the other. The connection for their failure reports therefore already exists, and an unresponsive
+ * observer is noticed without extra requests. A small cluster uses few observers, because each connection and probe is
+ * a larger part of a peer's cost there. From RINGS_OBSERVERS * RINGS_PER_OBSERVER members on there are RINGS_OBSERVERS.
+ * Source: Rapid (Suresh et al., 2018) for observers on rings.
  */
 #include "lib/base/ulid.h"
 

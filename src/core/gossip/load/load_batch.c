@@ -1,27 +1,29 @@
 #include "core/gossip/load/load_batch.h"
 
+/* A batch has three packed lists: hosts by hash, hosts by delta-encoded index (host_map.h), and endpoints. Hosts are
+ * numbered across the first two lists, and each endpoint starts with the delta-encoded number of its host. */
 #define HOST_BYTES     7u
 #define ENDPOINT_BYTES 4u                   /* without the reference to its host */
 #define STAGED_BYTES   (2 + ENDPOINT_BYTES) /* prefixed with its host's number */
 #define ID_BYTES       4u                   /* the host's hash, within HOST_BYTES */
 #define VALUE_BYTES    3u                   /* the rest: age, CPU, memory */
 #define HOSTS_MAX      (LOAD_BATCH_HOSTS_MAX / HOST_BYTES)
-#define AGE_MAX_TENTHS 255 /* older entries are not forwarded */
+#define AGE_MAX_TENTHS 255 /* in tenths of a second; older entries are not forwarded */
 #define DELTA_CONTINUE 255 /* in a delta: add 255 and read another byte */
 /* Limits each of the two lists so that both fit into the message. An endpoint takes five bytes, and the deltas take
  * one more byte per 255 hosts. */
 #define DELTA_BYTES_MAX (2 * HOSTS_MAX / DELTA_CONTINUE)
 #define ENDPOINTS_MAX   ((LOAD_BATCH_ENDPOINTS_MAX - DELTA_BYTES_MAX) / (2 * (ENDPOINT_BYTES + 1)))
 
-/* The hosts in one of the two encodings: by hash, or by roster index. */
+/* The hosts in one of the two encodings: by hash, or by index in the host map. */
 struct host_list {
     struct buf hosts; /* in wire format */
     size_t hosts_n;
-    size_t next_index;    /* roster index after the last added host */
+    size_t next_index;    /* host map index after the last added host */
     struct buf endpoints; /* STAGED_BYTES each */
 };
 
-/* `order` is the roster that both sides share, or NULL if all hosts are identified by hash. */
+/* `order` is the host order that both sides share, or NULL if all hosts are identified by hash. */
 struct host_lists {
     const struct roster_order *order;
     struct host_list by_hash, by_index;
@@ -187,7 +189,7 @@ static bool read_delta(struct bytes list, size_t *at, size_t *position)
     return true;
 }
 
-/* Counts the hosts in `places`, the list by roster index. Returns false if it is truncated. */
+/* Counts the hosts in the list by index. Returns false if the list is truncated. */
 static bool count_indexed(struct bytes places, size_t *ret)
 {
     size_t at = 0, position = 0;

@@ -1,18 +1,21 @@
 #ifndef KITH_GOSSIP_LOAD_BATCH_H
 #define KITH_GOSSIP_LOAD_BATCH_H
-/* Converts between the load table and the message load_batch: encodes local changes, and applies a neighbour's. */
+/* Converts between the load table (core/state/loads.h) and the message load_batch: encodes local changes, and
+ * applies those of a neighbour. An entry is the CPU and memory use of a host, or the latency of one of its service
+ * endpoints. An entry's `source` is a small number for the link on which it arrived, or 0 for a local measurement. */
 #include "core/gossip/load/roster.h"
 #include "core/state/loads.h"
 #include "core/wire/gen/topic.h"
 
-#define LOAD_BATCH_OWN 255 /* as `not_from`: send only this peer's own measurements */
+#define LOAD_BATCH_OWN 255 /* as `skip_source`: send only this peer's own measurements */
 
 /* Describes the receiver of a batch. */
 struct load_target {
     uint8_t not_from;            /* skip entries from this source, which already has them */
     bool all;                    /* include unchanged entries, for a new receiver */
-    const struct roster *roster; /* this peer's ordered list of members (roster.h) */
-    /* The receiver's roster digest, or 0 if unknown. If it matches this peer's, hosts are identified by index. */
+    const struct roster *roster; /* this peer's numbering of the members */
+    /* The digest of the receiver's host map, or 0 if unknown. If it matches this peer's, hosts are identified by
+     * index. */
     uint32_t remote_digest;
 };
 
@@ -23,8 +26,8 @@ bool load_batch_write(struct buf *out, const struct loads *loads, const struct l
 
 struct load_read_result {
     uint32_t updated, old; /* entries that were newer, and not newer, than the local ones */
-    uint32_t unknown;      /* hosts skipped because their roster index could not be resolved */
-    uint32_t roster;       /* the sender's roster digest */
+    uint32_t unknown;      /* hosts skipped because their index could not be resolved */
+    uint32_t roster;       /* the digest of the sender's host map */
 };
 
 /* Applies a batch. Returns 0, or WIRE_BAD with *err set and nothing applied. */

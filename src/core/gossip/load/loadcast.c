@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define ENVELOPE_BYTES 72u   /* per frame */
-#define ENTRY_BYTES    4u    /* per batch entry, by roster index */
+#define ENTRY_BYTES    4u    /* per batch entry that identifies its host by index */
 #define PUBLISH_BYTES  2500u /* per second in full view; the rest of the budget is for topics */
 /* Bytes per second on one link. Seven links, with their envelopes, use up the budget. */
 #define LINK_BYTES      580u
@@ -27,7 +27,7 @@ struct loadcast_counts {
     uint64_t updated;         /* received entries that were newer */
     uint64_t old;             /* received entries that were not newer */
     uint64_t bytes_sent;      /* payloads and envelopes, of all copies */
-    uint64_t unknown;         /* received entries with an unknown roster index */
+    uint64_t unknown;         /* received entries with an unknown host index */
     uint64_t waited;          /* sends deferred or skipped because of the budget */
     uint64_t direct_messages; /* to subscribers of services */
 };
@@ -49,7 +49,7 @@ struct loadcast {
     size_t own_n;
     bool rows_changed;
     struct ulid links[LINKS_MAX];       /* links[i] is the peer with source number i + 1 */
-    uint32_t remote_digests[LINKS_MAX]; /* each link's last reported roster digest */
+    uint32_t remote_digests[LINKS_MAX]; /* each link's last reported host map digest */
     struct ulid eager[LINKS_MAX];       /* recipients of the last flush */
     size_t eager_n;
     struct roster roster;
@@ -59,9 +59,9 @@ struct loadcast {
     struct loadcast_counts counts;
 };
 
-/* ---- needs ---- */
+/* ---- topics of dependencies ---- */
 
-/* The load topics that a host subscribes to: those of the services that its instances need or want. */
+/* The load topics that a host subscribes to: one for each required or optional dependency of its instances. */
 
 struct load_needs {
     struct arena mem;
@@ -223,6 +223,7 @@ static void refresh_topics(struct loadcast *l, struct turn *t)
 
 /* ---- this host's report ---- */
 
+/* Converts to the load table's unit of 100 us, clamped to 1..UINT16_MAX. */
 static uint16_t latency_value(int64_t latency_us)
 {
     int64_t steps = (latency_us + 50) / 100;

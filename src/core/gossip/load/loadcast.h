@@ -1,20 +1,21 @@
 #ifndef KITH_GOSSIP_LOADCAST_H
 #define KITH_GOSSIP_LOADCAST_H
 /*
- * The load channel: how busy each host is and how fast its endpoints respond. Only the latest value is kept, and never
- * in the registry (core/state/loads.h).
+ * Broadcasts load reports: how busy each host is, and how fast its service endpoints respond (the smoothed latency of
+ * their health checks). Only the latest value is kept, in memory and outside the replicated state (core/state/loads.h).
  *
  * To all peers: each host reports every LOADCAST_EVERY (LOADCAST_EVERY_SMALL in a small cluster), and less often when
- * there are more entries than the budget allows. In full view a report is one PUBLISH. In partial view, new values
- * travel along the overlay's eager links, on connections that payloads do not use, and never back to their sender. The
- * values of one LOADCAST_FLUSH go in one frame per link. Two peers that know the same members identify a host by its
- * index among them (roster.h), so a report takes four bytes instead of seven.
+ * there are more entries than the budget allows. In a full mesh (full view) a report is one frame on the PUB socket.
+ * Otherwise new values travel along the links of the broadcast tree (Plumtree's eager links), on connections that other
+ * broadcasts do not use, and never back to their sender. The values of one LOADCAST_FLUSH go in one frame per link. Two
+ * peers that know the same members identify a host by its index among them (host_map.h), so a report takes four bytes
+ * instead of seven.
  *
  * To interested peers: at each sample, a host with instances of service NAME publishes their reports on the topic
- * load/NAME, for subscribers and for the hosts whose instances need that service. Their values are less than 2 s old.
+ * load/NAME, for subscribers and for the hosts whose instances need that service. These values are less than 2 s old.
  *
- * All of this is limited to LOADCAST_BYTES a second. What does not fit waits for the next flush, which shows in its
- * age. An endpoint reports the smoothed latency of its health checks.
+ * All of this is limited to LOADCAST_BYTES a second. Entries over the budget wait for the next flush, and arrive with a
+ * higher age.
  */
 #include "core/gossip/broadcast/overlay.h"
 #include "core/gossip/topics/topics.h"

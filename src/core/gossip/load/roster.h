@@ -1,8 +1,9 @@
 #ifndef KITH_GOSSIP_ROSTER_H
 #define KITH_GOSSIP_ROSTER_H
 /*
- * Orders the members in the same way on all peers that know the same members, so that a host can be identified by its
- * index instead of its hash. A digest shows whether two peers have the same order.
+ * Maps hosts to small indexes, to keep load reports short. All peers that know the same members sort them in the same
+ * order, so a host can be identified by its index instead of its hash. A digest shows whether two peers have the same
+ * order.
  *
  * The previous order is kept, so frames that were sent while a member joined or left can still be decoded.
  */
@@ -19,12 +20,12 @@ struct roster {
     bool stale;
 };
 
-void roster_init(struct roster *r); /* the first roster_refresh() fills it */
+void roster_init(struct roster *r); /* the first host_map_refresh() fills the map */
 void roster_deinit(struct roster *r);
 
-/* Marks the roster as stale. Only added and forgotten members affect the order. */
+/* Marks the map as stale. Only members that are added to or removed from the member list affect the order. */
 void roster_invalidate(struct roster *r);
-/* Rebuilds the order if the roster is stale. */
+/* Rebuilds the order if the map is stale. */
 void roster_refresh(struct roster *r, const struct members *members);
 
 /* The current or previous order with this digest, or NULL. */

@@ -49,7 +49,7 @@ struct admit {
     struct key_tree keys;
     struct id_tree ids;
     struct hello_context hello;
-    struct hello_sender sender; /* of the frame last passed to admit_identify() */
+    struct hello_sender sender; /* of the frame last passed to admit_authenticate() */
     struct ring_keys ring;
 };
 
@@ -212,6 +212,7 @@ static bool is_hello_response(const struct envelope *e)
     return e->kind == WIRE_HELLO_OK || e->kind == WIRE_HELLO_REFUSED;
 }
 
+/* For frames on this peer's outgoing connections, which carry no key. */
 static bool identify_by_connection(struct admit *a, struct turn *t, const struct event_frame *f,
                                    const struct envelope *e, const struct ulid *publisher,
                                    struct principal *ret)
@@ -224,7 +225,7 @@ static bool identify_by_connection(struct admit *a, struct turn *t, const struct
         return false;
     }
     struct admitted_key *k = find_valid_key(a, &e->sender);
-    /* Accepting its rows, even in a hello_ok, would revive the member. */
+    /* Accepting the rows of a revoked member, even in a hello_ok, would revive that member. */
     if (is_id_revoked(a, &e->sender)) {
         refusal_log_refuse(&a->core->refusal_log, t, REFUSAL_REVOKED, f->from,
                            "answers as %s, whose key was revoked", text.s);
@@ -354,7 +355,7 @@ static bool has_own_id(struct admit *a, struct turn *t, const struct event_frame
     return true;
 }
 
-/* Sends the clone the original's member row, which makes the clone exit (self.c). */
+/* Sends the clone the original's member row, which makes the clone exit (self_member.c). */
 static void refuse_clone(struct admit *a, struct turn *t, const struct event_frame *f,
                          const struct envelope *e)
 {

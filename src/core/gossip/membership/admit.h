@@ -1,17 +1,19 @@
 #ifndef KITH_GOSSIP_ADMIT_H
 #define KITH_GOSSIP_ADMIT_H
 /*
- * Authenticates the sender of a frame, and admits new keys.
+ * Authenticates the sender of a frame, and admits new keys. Connections use CURVE, ZeroMQ's public-key encryption. All
+ * members listen with one shared key pair, the ring key. A new host or client asks for admission with a `hello` message
+ * that carries its certificate.
  *
- * Admission rows map each CURVE key to a node, operator or client. A frame's sender is the id for which its key was
- * admitted. From a key that is not admitted, only `hello` and `ring_news` are read, at a limited rate. Frames on this
- * peer's outgoing connections carry no key. The other end has proved that it holds the ring's secret, so it is a
- * member; on a SUB it must be the member whose PUB was connected to. With `insecure` the sender in the envelope is
- * trusted.
+ * Replicated admission rows map each CURVE key to a node, operator or client. A frame's sender is the id for which its
+ * key was admitted. From a key that is not admitted, only `hello` and `ring_news` (a key rotation) are read, at a
+ * limited rate, as well as requests with a bearer token. Frames on this peer's outgoing connections carry no key. The
+ * other end has proved that it holds the ring's secret, so it is a member; on a SUB socket it must be the member whose
+ * PUB was connected to. With `insecure` the sender in the envelope is trusted.
  *
  * The response to a valid hello has an admission row (stored on disk first), the ring's secret key for nodes, and the
- * rows of members, verdicts and admissions. Every frame passes authority_may_send() here.
- * core/control/access/authorize.h then checks what a client's roles allow.
+ * rows of members, verdicts (declarations that a member is dead) and admissions. Every frame passes
+ * authority_may_send() here. core/control/access/authorize.h then checks what a client's roles allow.
  */
 #include "core/gossip/common/core.h"
 #include "core/gossip/membership/rotated.h"
@@ -52,7 +54,7 @@ void admit_apply_row(struct admit *a, struct turn *t, const struct row *row);
 /* Revokes the keys of a member. */
 void admit_revoke(struct admit *a, struct turn *t, const struct ulid *id);
 
-/* Implements gossip_identify(). On SOCKET_SUB, `publisher` is the member whose PUB sent the frame, or NULL if
+/* Implements gossip_authenticate(). On SOCKET_SUB, `publisher` is the member whose PUB sent the frame, or NULL if
  * unknown. */
 bool admit_identify(struct admit *a, struct turn *t, const struct event_frame *frame,
                     const struct envelope *envelope, const struct ulid *publisher,
@@ -61,7 +63,8 @@ bool admit_identify(struct admit *a, struct turn *t, const struct event_frame *f
 void admit_on_time(struct admit *a, struct turn *t);
 kith_time admit_deadline(const struct admit *a);
 
-/* Handles a hello, which must be the frame last passed to admit_identify(). Returns false for other message kinds. */
+/* Handles a hello, which must be the frame last passed to admit_authenticate(). Returns false for other message
+ * kinds. */
 bool admit_receive(struct admit *a, struct turn *t, const struct incoming *in);
 
 #endif

@@ -1,16 +1,18 @@
 #ifndef KITH_GOSSIP_FIRST_START_H
 #define KITH_GOSSIP_FIRST_START_H
 /*
- * A host that starts with a token and an empty registry cannot know whether this is the cluster's first start or
- * whether it lost its data. So it makes no consensus proposal until one of these holds:
+ * Guards the bootstrap of a cluster. The voter set is the set of members that take part in consensus. A founder is a
+ * host whose join token contains the cluster's shared secret key. Seeds are the addresses that a host contacts to join.
  *
- * - It has received a voter set (the members that take part in consensus). It is then an ordinary member.
+ * A host that starts with a token and no stored state cannot know whether this is the cluster's first start or whether
+ * it lost its data. So it makes no consensus proposal until one of these holds:
+ *
+ * - It has received a voter set. It is then an ordinary member.
  * - A member reports that no voter set will come, because the cluster has hosts of version 0.1 or began with too many
  *   hosts. It is then an ordinary member too.
- * - It is a founder (its token contains the cluster's shared secret key), and its only seed. It is then a cluster of
- *   one.
+ * - It is a founder, and its own only seed. It is then a cluster of one.
  * - It is a founder, and every seed is alive and has responded without a voter set. It may then propose the first set.
- *   All live members must accept, so one seed with a set prevents it.
+ *   All live members must accept, so one seed that already has a set blocks the proposal.
  *
  * The wait outlasts restarts. Two clusters with one id can therefore arise only if every seed loses its data. Without
  * keys (--insecure) there is no wait: every host begins as a cluster of one.
@@ -19,7 +21,7 @@
 #include "core/gossip/membership/seeds.h"
 
 #define FIRST_START_LOCAL                                                                          \
-    "node/first-start" /* local row that exists during the wait: one byte, 1 for a founder */
+    "node/first-start" /* A local (unreplicated) row that exists during the wait: one byte, 1 for a founder. */
 /* Local row: member_row.store, an id that changes when the host loses its data. */
 #define FIRST_START_STORE "node/store"
 

@@ -155,6 +155,8 @@ static bool is_owner_unreachable(const struct forgery *f, const struct turn *t,
     return false;
 }
 
+/* A row that seemed replayed is confirmed if its key exists now. An unsigned row is confirmed unless its owner is
+ * known to have signed its rows at that incarnation. */
 static bool was_confirmed(const struct forgery *f, const struct turn *t,
                           const struct pending_row *p)
 {

@@ -37,7 +37,8 @@ static uint32_t count_instances(const struct turn *t, const struct ulid *node)
     return n;
 }
 
-/* NULL if the host has no recent load report. */
+/* NULL if the host has no recent load report. The stored value has the CPU use in its high byte and the memory use
+ * in its low byte, in units of 4 permille. */
 static const struct load_info *load_of(const struct turn *t, const struct ulid *node,
                                        struct arena *mem)
 {

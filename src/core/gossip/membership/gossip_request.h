@@ -1,6 +1,7 @@
 #ifndef KITH_GOSSIP_REQUEST_H
 #define KITH_GOSSIP_REQUEST_H
-/* Users' requests about membership: get_members, get_rtt (distance.h), join and forget. They are already authorized. */
+/* Handles users' requests about membership: get_members, get_rtt (rtt_query.h), join (add a seed address) and forget
+ * (remove a dead or departed host from the member list). The requests are already authorized. */
 #include "core/gossip/common/core.h"
 #include "core/gossip/detector/detect.h"
 #include "core/gossip/membership/admit.h"
@@ -13,6 +14,7 @@ struct deferred_response {
     struct buf changed; /* the encoded `changed` response; empty if nothing is deferred */
 };
 
+/* The components that the request handlers use. All are borrowed. */
 struct request {
     struct core *core;
     struct admit *admit;

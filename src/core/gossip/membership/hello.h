@@ -2,7 +2,8 @@
 #define KITH_GOSSIP_HELLO_H
 /*
  * Responds to a hello, the request with which a host or client asks for admission: verifies the certificate, and
- * decides what its holder receives. Part of admit.h, which knows the keys that are already admitted.
+ * decides what its holder receives. A host receives the membership rows and the secret of the ring key, the key pair
+ * that all members share. Called by admit.c, which tracks the keys that are already admitted.
  */
 #include "core/gossip/common/core.h"
 #include "core/gossip/membership/rotated.h"

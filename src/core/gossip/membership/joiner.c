@@ -349,6 +349,8 @@ static kith_time first_sync_at_us(const struct joiner *j)
     return j->core->connect_after_us == 0 ? 0 : j->core->connect_after_us + FIRST_SYNC_DELAY;
 }
 
+/* A seed has accepted the hello. Stores the ring's secret if this peer is not a member yet, and merges the
+ * membership rows. */
 static void handle_hello_ok(struct joiner *j, struct turn *t, const struct incoming *in)
 {
     struct hello_ok ok;
@@ -393,6 +395,8 @@ bool joiner_receive(struct joiner *j, struct turn *t, const struct incoming *in)
     return true;
 }
 
+/* The correlation id is the seed's index plus 1, so that joiner_receive_own() can identify a seed that leads back to
+ * this peer. */
 static void send_hello(struct joiner *j, struct turn *t, struct seed *s)
 {
     struct hello hello = {.certificate = buf_bytes(&j->certificate), .name = buf_bytes(&j->name)};

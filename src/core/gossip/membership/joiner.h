@@ -1,14 +1,15 @@
 #ifndef KITH_GOSSIP_JOINER_H
 #define KITH_GOSSIP_JOINER_H
 /*
- * How a peer joins its cluster, and reconnects to it. The ring key is the CURVE key pair that all members share. A
- * founder is a host whose token contains its secret half.
+ * How a peer joins its cluster, and reconnects to it. Seeds are the addresses to contact, and `hello` is the request
+ * for admission. The ring key is the CURVE (ZeroMQ encryption) key pair that all members share. A founder is a host
+ * whose join token contains the secret half of that key.
  *
- * A founder, or a host with the ring key in its data directory, needs no admission; first_start.h says what it may
- * decide. Other hosts send hello to all their seeds, with the certificate that they made from their token, until one
- * responds with the ring's secret key and the members. The response is stored on disk before it is used. Members keep
- * contacting the seeds at which no live member responds (seeds.h). A host that gets a token with newer keys than its
- * stored ones requests admission again, and keeps all its other state (rekey.h).
+ * A founder, or a host with the ring key in its data directory, needs no admission; first_start.h defines when it may
+ * make consensus proposals. Other hosts send hello to all their seeds, with the certificate that they made from their
+ * token, until one responds with the ring's secret key and the members. The response is stored on disk before it is
+ * used. Members keep contacting the seeds at which no live member responds (seeds.h). A host that gets a token with
+ * newer keys than its stored ones requests admission again, and keeps all its other state (rekey.h).
  */
 #include "core/gossip/common/core.h"
 #include "core/gossip/membership/admit.h"
@@ -29,9 +30,9 @@ struct joiner *joiner_new(struct core *core, struct admit *admit, struct rekey *
                           struct self *self);
 void joiner_free(struct joiner *j);
 
-/* Sets core->member if this peer needs no admission. */
+/* Sets core->is_member if this peer needs no admission. */
 void joiner_start(struct joiner *j, struct turn *t, const struct event_start *start);
-/* Handles hello_ok and hello_refused, and may set core->member. Returns false for other message kinds. */
+/* Handles hello_ok and hello_refused, and may set core->is_member. Returns false for other message kinds. */
 bool joiner_receive(struct joiner *j, struct turn *t, const struct incoming *in);
 
 /* Handles a frame that this peer sent to itself, which shows that it is one of its own seeds. */

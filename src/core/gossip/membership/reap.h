@@ -1,18 +1,17 @@
 #ifndef KITH_GOSSIP_REAP_H
 #define KITH_GOSSIP_REAP_H
 /*
- * Automatically forgets members that are permanently gone, as `kith forget` does, so that a cluster with changing hosts
- * does not list and probe every host that it ever had. A member that left is forgotten after a day. A dead member is
- * forgotten after the horizon (`kithd --horizon`, a month by default). The rows that only that member may write are
- * removed with it. A dead member may be behind a partition with half of the cluster, so it is probed until then: the
- * horizon must be longer than any partition.
+ * Automatically forgets members that are permanently gone: removes them from the member list, as `kith forget` does. So
+ * a cluster with changing hosts does not list and probe every host that it ever had. A member that left is forgotten
+ * after a day. A dead member is forgotten after a retention time, the horizon (`kithd --horizon`, a month by default).
+ * The rows that only that member may write are removed with it. A dead member may be behind a partition with half of
+ * the cluster, so it is probed until then: the horizon must be longer than any partition.
  *
- * The live member with the lowest id does this for all, using its own horizon. It counts from when its own process saw
- * the member go, so after a restart it waits again. A forgotten host that does return becomes a member again, and
- * supersedes the row that forgot it.
+ * Only the live member with the lowest id reaps, using its own horizon. It counts from when its own process saw the
+ * member go, so after a restart it waits again. A forgotten host that does return becomes a member again (rejoin.h).
  *
- * A voter is not forgotten while no majority is alive: it would drop its data on its return, and could not restore the
- * majority.
+ * A consensus voter is not forgotten while no majority is alive: it would drop its data on its return, and could not
+ * restore the majority.
  */
 #include "core/gossip/common/core.h"
 

@@ -1,18 +1,19 @@
 #ifndef KITH_GOSSIP_REJOIN_H
 #define KITH_GOSSIP_REJOIN_H
 /*
- * Handles a peer that returns after it was forgotten. Its rows may be older than tombstones that the others have
- * dropped, so it must not send any of them. It starts again with an empty registry.
+ * Handles a peer that returns after it was forgotten (removed from the member list). Its rows may be older than
+ * tombstones that the others have dropped, so it must not send any of them. It resets its copy of the replicated state,
+ * the registry.
  *
- * The verdict row that marks the peer as forgotten applies, regardless of the incarnation, until the peer's member row
- * acknowledges the verdict's timestamp (member_row.anew). Until then the peer counts as dead, and no peer syncs with
- * it. Any peer that receives a frame from it sends it the verdict. The returning peer then exports the rows that it
- * wrote to shared tables (EFFECT_EXPORT), because it cannot know which of them reached the others. It backs up its
+ * A verdict is the row that declares a member dead or forgotten. A verdict of "forgotten" applies, regardless of the
+ * incarnation, until the peer's member row acknowledges the verdict's timestamp. Until then the peer counts as dead, no
+ * peer syncs with it, and the peers that it contacts send it the verdict. The returning peer then exports the rows that
+ * it wrote to shared tables (EFFECT_EXPORT), because it cannot know which of them reached the others. It backs up its
  * registry, drops all rows except those with the other members' addresses, and restarts its daemon.
  */
 #include "core/gossip/common/core.h"
 
-/* Local row: the timestamp of the last verdict that caused a reset. */
+/* A local (unreplicated) row: the timestamp of the last verdict that caused a reset. */
 #define REJOIN_LOCAL "node/anew"
 
 /* Loads the timestamp in REJOIN_LOCAL into `core`, and records an event if the previous run ended with a reset. Call

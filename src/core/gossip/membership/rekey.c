@@ -3,12 +3,12 @@
 #include "lib/base/mem.h"
 #include "lib/base/token_bucket.h"
 
-#define NEWS_KEY         "news"    /* key in TABLE_ID_ROTATION */
+#define NEWS_KEY         "news" /* key of the row in TABLE_ID_ROTATION that lists all rotations */
 #define ROTATION_ROW_TTL KITH_HOUR /* far longer than a row takes to reach a live member */
 #define ISOLATED_AFTER                                                                             \
     (3 * KITH_SEC) /* a peer that has received nothing for this long is isolated */
 
-/* Any sender may deliver a ring_news, and each one costs a signature check. */
+/* Any sender may announce a rotation, and each announcement costs a signature check. */
 static const struct token_rate checks_rate = {20, 40};
 
 struct rekey {
@@ -223,6 +223,7 @@ void rekey_apply_rotations(struct rekey *r, struct turn *t, struct bytes news,
         (void)apply_encoded(r, t, news, recipient);
 }
 
+/* Applies a rotation once both of its rows have arrived: the list of rotations, and the secret sealed to this host. */
 static void apply_from_rows(struct rekey *r, struct turn *t, const struct row *row)
 {
     struct bytes own = bytes_of(r->known.own.public_key.b, sizeof(r->known.own.public_key.b));

@@ -1,11 +1,12 @@
 #ifndef KITH_GOSSIP_ROTATED_H
 #define KITH_GOSSIP_ROTATED_H
 /*
- * This peer's record of its cluster's key rotations (core/pki/rotation.h): all rotations, the ring's latest secret, and
- * the hosts that must not receive it. It is stored in a local row, so it survives a restart and being forgotten.
+ * This peer's record of its cluster's key rotations (core/pki/rotation.h): the chain of signed rotations, the latest
+ * ring key (the key pair that all members share), and the revoked hosts that must not receive its secret. The record is
+ * stored in a local, unreplicated row, so it survives a restart and the host's removal from the member list.
  *
  * A peer that was away may not know yet that a host was revoked, which is often the reason for a rotation. So the
- * secret is never sent without the list of those hosts.
+ * secret is never sent without the list of revoked hosts.
  */
 #include "core/pki/rotation.h"
 #include "core/state/state.h"
@@ -13,9 +14,9 @@
 
 struct rotated {            /* valid when zeroed: no rotation yet */
     struct rotations chain; /* allocated in `mem` */
-    struct bytes revoked;   /* in `mem`; formatted like ring_news.revoked */
-    struct curve_pair ring; /* the latest ring key: the key pair that all members share */
-    struct key32 issuer;    /* the latest */
+    struct bytes revoked;   /* in `mem`; concatenated prefixes of the revoked keys */
+    struct curve_pair ring; /* the latest ring key */
+    struct key32 issuer;    /* the latest issuer key */
     struct curve_pair own;  /* this host's key pair */
     struct arena mem;
 };
@@ -29,7 +30,7 @@ uint32_t rotated_stored_count(const struct event_start *start);
 enum { ROTATED_UNDECRYPTABLE = ROTATION_FORGED + 1 }; /* the sealed secret cannot be decrypted */
 
 /* Verifies and stores the new rotations in `news`, the message that announces them. `recipient` unseals the ring's
- * secret. Returns 0, an enum rotation_problem, or ROTATED_UNDECRYPTABLE. */
+ * secret. Returns 0, an enum rotation_problem, or PEER_KEYRING_UNDECRYPTABLE. */
 int rotated_apply(struct rotated *r, struct turn *t, const struct ring_news *news,
                   const struct key32 *first_issuer, const struct curve_pair *recipient);
 

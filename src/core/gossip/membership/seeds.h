@@ -75,8 +75,8 @@ bool seeds_may_retry(const struct seed *seed, const struct members *members, str
 /* True if no live member is known at the seed's address. Updates seed->member. */
 bool seeds_needs_hello(const struct seeds *s, struct seed *seed, const struct members *members,
                        kith_time now_us);
-/* Schedules the seed's next check. `wanted`: the seed needs a hello, so back off. `member`: this peer has already
- * joined. */
+/* Schedules the seed's next check, with exponential backoff while `needs_hello` is set. `has_joined`: this peer is
+ * already a member. */
 void seeds_reschedule(struct seed *seed, kith_time now_us, bool wanted, bool member,
                       struct rng *rng);
 /* Appends the URIs of the seeds without a known member. Returns false if there are none. */

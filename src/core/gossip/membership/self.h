@@ -1,14 +1,15 @@
 #ifndef KITH_GOSSIP_SELF_H
 #define KITH_GOSSIP_SELF_H
 /*
- * This peer's own membership: its member row, its incarnation number (as in SWIM), and its responses to probes.
+ * This peer's own membership: its replicated member row, its incarnation number (as in SWIM), and its responses to
+ * probes. Observers are the peers that probe this peer. A verdict is a row that declares a member dead.
  *
  * The peer refutes its death by raising the incarnation. It does so on a verdict against itself, on a probe that marks
  * it dead, and when enough observers suspect it (half of them and at least two, or the only one). A single observer's
- * suspicion ends with the response to its next probe. Refutations of suspicion back off exponentially, so that a peer
- * that receives nothing cannot make this one write indefinitely. After refuting a verdict, the peer refutes another
- * only when its own connectivity is healthy, or much later. So a peer that loses most of its packets stays dead instead
- * of flapping. An incarnation far above its own is refused. A raised incarnation is on disk before it is sent.
+ * suspicion ends with the response to its next probe. Refutations of suspicion back off exponentially, so that an
+ * observer that receives nothing cannot cause endless writes. After refuting a verdict, the peer refutes another only
+ * when its own connectivity is healthy, or much later. So a peer that loses most of its packets stays dead instead of
+ * flapping. An incarnation far above its own is refused. A raised incarnation is on disk before it is sent.
  *
  * If this host's clock is far from those of most others, the offset is recorded in the row and in the log.
  *
@@ -25,7 +26,7 @@ struct self;
 struct self *self_new(struct core *core);
 void self_free(struct self *s);
 
-/* Prepares the member row. Nothing is written before self_join(). */
+/* Prepares the member row. Nothing is written before self_member_join(). */
 void self_start(struct self *s, struct turn *t, const struct event_start *start);
 /* Writes the member row and starts to announce it. Call it once this peer is a member. */
 void self_join(struct self *s, struct turn *t);
@@ -41,7 +42,7 @@ bool self_receive(struct self *s, struct turn *t, const struct incoming *in);
 void self_on_row(struct self *s, struct turn *t, const struct row *row);
 /* Raises the incarnation above that of a row that carries this peer's name but not its signature. */
 void self_supersede_forged(struct self *s, struct turn *t, uint64_t incarnation);
-/* Sends this peer's member row directly to a bulk URI. */
+/* Sends this peer's member row directly to another member's address for bulk traffic. */
 void self_send_row(struct self *s, struct turn *t, struct bytes bulk_uri);
 /* Sends the member row to the admitting member, on the connection of the hello. */
 void self_send_row_to_seed(struct self *s, struct turn *t, struct bytes hello_uri);

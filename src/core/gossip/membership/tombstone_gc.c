@@ -79,6 +79,8 @@ static bool have_all_confirmed(const struct tombstone_gc *gc, const struct turn 
     return true;
 }
 
+/* Drops the tombstones that another member has already collected. Then publishes this peer's confirmation for the
+ * current cutoff, and collects up to that cutoff if all members have confirmed the same tombstones. */
 static void confirm_and_collect(struct tombstone_gc *gc, struct turn *t)
 {
     struct confirm_row own = {.until_ms = current_cutoff_ms(gc, t)};

@@ -1,8 +1,9 @@
 #ifndef KITH_GOSSIP_NEARBY_H
 #define KITH_GOSSIP_NEARBY_H
 /*
- * Candidates for the near neighbours (neighbours.h), each with its smallest measured round trip. A value type. With
- * NEARBY_MAX candidates, the farthest is replaced by one that is nearer or not measured yet.
+ * A fixed-size table of members that are candidates for this peer's low-latency overlay links (neighbours.h), each with
+ * its smallest measured round trip. It allocates no memory. When the table is full, the farthest candidate is replaced
+ * by a new one that is nearer or not measured yet.
  */
 #include "lib/base/time.h"
 #include "lib/base/ulid.h"

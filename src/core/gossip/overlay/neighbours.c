@@ -325,12 +325,14 @@ static int farthest_near_slot(const struct neighbours *n)
     return worst;
 }
 
+/* Whether the link is part of the broadcast tree (an eager link in Plumtree). */
 static bool is_eager(const struct neighbours *n, int slot)
 {
     return (n->eager_mask & 1u << slot) != 0;
 }
 
-/* Picks the slot of a random (not near) neighbour, preferably an idle one. -1 if there is none. */
+/* Picks the slot of a random (not near) neighbour, preferably an idle link, which is outside the broadcast tree. -1
+ * if there is none. */
 static int pick_random_slot(const struct neighbours *n, struct turn *t)
 {
     int random[NEIGHBOURS_MAX], count = 0, idle = 0; /* idle ones first */
@@ -530,6 +532,8 @@ kith_time neighbours_deadline(const struct neighbours *n)
 
 /* ---- requests ---- */
 
+/* Accepts a near link if one is missing, or if the requester is clearly nearer than the farthest near neighbour.
+ * Otherwise accepts it as a random link, if this peer has too few links. */
 static bool accept_near(struct neighbours *n, struct turn *t, const struct ulid *id,
                         kith_time rtt_us)
 {
@@ -554,6 +558,7 @@ static bool accept_near(struct neighbours *n, struct turn *t, const struct ulid 
     return true;
 }
 
+/* A request is urgent if its sender has fewer than two links. It may then evict a random neighbour. */
 static bool accept_random(struct neighbours *n, struct turn *t, const struct ulid *id, bool urgent)
 {
     size_t count = neighbours_count(n);
@@ -611,7 +616,8 @@ static void handle_link_response(struct neighbours *n, struct turn *t, const str
     if (!a.yes || neighbours_find_slot(n, &in->who.id) >= 0)
         return;
     if (!r || !n->enabled || neighbours_count(n) == NEIGHBOURS_MAX) {
-        send_link_end(n, t, &in->who.id); /* too late */
+        /* The request has expired, or the link is no longer wanted. */
+        send_link_end(n, t, &in->who.id);
         return;
     }
     neighbours_add(n, t, &in->who.id, near, /* rtt_us= */ 0);

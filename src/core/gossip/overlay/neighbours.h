@@ -100,8 +100,8 @@ bool neighbours_receive(struct neighbours *n, struct turn *t, const struct incom
 void neighbours_mark_seen(struct neighbours *n, const struct ulid *id, kith_time now_us);
 /* Call it when a member's row or state has changed. */
 void neighbours_on_member(struct neighbours *n, struct turn *t, const struct ulid *id);
-/* Call it when a beacon of the broadcast tree passes. Pings that are due soon are sent now, because the beacon wakes
- * the neighbours anyway. */
+/* Call it when a beacon (a periodic message along the broadcast tree) passes. Pings that are due soon are sent now,
+ * because the beacon wakes the neighbours anyway. */
 void neighbours_ping_early(struct neighbours *n, kith_time now_us);
 /* If an outgoing connection to a neighbour has closed, pings that neighbour immediately. */
 void neighbours_on_link(struct neighbours *n, struct turn *t, const struct event_link *link);

@@ -1,12 +1,13 @@
 #ifndef KITH_GOSSIP_SCOUT_H
 #define KITH_GOSSIP_SCOUT_H
 /*
- * Searches for candidates for the near neighbours (neighbours.h). The failure detector's measurements are free. Two
- * other kinds of member are worth a ping each: the nearest by coordinates (coordinates.h) of SCOUT_SAMPLE_SIZE random
- * members, and the near neighbours of near neighbours (T-Man, Jelasity, 2005).
+ * Searches for members with a low round-trip time, as candidates for this peer's near overlay links (neighbours.h). The
+ * failure detector's measurements cost nothing extra. Two other kinds of member are worth a ping each: the nearest of
+ * NEAR_SEARCH_SAMPLE_SIZE random members by Vivaldi coordinates (coordinates.h), and the near neighbours of near
+ * neighbours (T-Man, Jelasity, 2005).
  *
- * A ping opens a connection, so each search sends at most one, and none to a member whose coordinates are too far away
- * for it to be chosen. Until coordinates are known, any candidate is measured.
+ * A ping opens a connection, so each search picks at most one member to ping, and skips members whose estimated round
+ * trip is too long. Until coordinates are known, any candidate is measured.
  */
 #include "core/gossip/common/core.h"
 #include "core/gossip/overlay/nearby.h"

@@ -1,8 +1,8 @@
 #ifndef KITH_GOSSIP_SUBS_H
 #define KITH_GOSSIP_SUBS_H
 /*
- * The PUB sockets to which this peer is subscribed, indexed by member id and by address. overlay.h chooses the members.
- * A subscription that is no longer wanted may linger for a while.
+ * This peer's subscriptions to the ZeroMQ PUB sockets of other members, indexed by member id and by address. overlay.h
+ * chooses the members. A subscription that is no longer wanted may linger for a while.
  */
 #include "core/gossip/common/core.h"
 

@@ -32,7 +32,7 @@ static struct ring_range range_between(const struct ulid *peers, size_t n, const
     return (struct ring_range){peers, n, from, count};
 }
 
-/* Writes the recipients for positions [from, to) of the range. `before` is the id at which the next part begins. */
+/* Writes the recipients for positions [from, to) of the range. `range_end` is the id at which the next part begins. */
 static size_t assign_part(const struct ring_range *r, size_t from, size_t to,
                           const struct ulid *before, const struct fanout_plan *plan,
                           struct fanout *ret)

@@ -1,15 +1,15 @@
 #ifndef KITH_GOSSIP_FANOUT_H
 #define KITH_GOSSIP_FANOUT_H
 /*
- * Distributes a message to many peers: chooses the peers that this one sends it to, and the range that each of them
- * serves.
+ * Distributes a message to many peers: chooses the direct recipients, and the range of further peers that each of them
+ * serves (forwards the message to).
  *
- * Peers are arranged on a ring by id. A peer that has a message serves the peers between its own id and `before`; the
- * origin serves all. It sends directly to up to FANOUT_DIRECT peers. More are divided into FANOUT_PARTS ranges, and the
- * first peer of each range receives the message and serves the rest of that range. So each peer gets one copy, a path
- * has log(n) hops, and nothing loops because ranges only shrink. The forwarding peers differ by origin, and a peer
- * without subscribers forwards nothing. Peers may have different views of the subscriptions. Each serves its range by
- * its own view, so it finds a new subscriber there.
+ * Peers are arranged on a ring by id. A peer that has a message serves the peers between its own id and `range_end`;
+ * the origin serves all. It sends directly to up to FANOUT_DIRECT peers. More are divided into FANOUT_PARTS ranges, and
+ * the first peer of each range receives the message and serves the rest of that range. So each peer gets one copy, a
+ * path has log(n) hops, and nothing loops because ranges only shrink. The forwarding peers differ by origin, and a peer
+ * without subscribers forwards nothing. Each peer serves its range by its own view of the subscriptions, so it also
+ * reaches new subscribers that the origin does not know.
  *
  * If many origins send continuously, each path is a permanent connection. Such traffic uses a narrow fan-out
  * (FANOUT_NARROW), which needs fewer connections but more hops.
@@ -34,16 +34,16 @@ typedef bool fanout_avoid(void *arg, const struct ulid *id);
 struct fanout_plan {
     bool narrow;
     fanout_avoid *avoid; /* may be NULL */
-    void *arg;           /* passed to `avoid` */
+    void *arg;           /* passed to `is_unreliable` */
 };
 
 /* The largest number of recipients that are all sent to directly. */
 size_t fanout_direct_max(bool narrow);
 
 /*
- * Covers the peers strictly between `self` and `before` on the ring, or all except `self` if the two are equal. `peers`
- * is sorted in ascending order. Returns the number of direct recipients stored in `ret`. *ret_served is the number of
- * peers covered.
+ * Covers the peers strictly between `self` and `range_end` on the ring, or all except `self` if the two are equal.
+ * `peers` is sorted in ascending order. Returns the number of direct recipients stored in `ret`. *ret_served is the
+ * number of peers covered.
  */
 size_t fanout(const struct ulid *peers, size_t n, const struct ulid *self,
               const struct ulid *before, const struct fanout_plan *plan,

@@ -1,8 +1,9 @@
 #ifndef KITH_GOSSIP_INTEREST_H
 #define KITH_GOSSIP_INTEREST_H
 /*
- * The table `interest`: one row per node, with the patterns of its subscribers. From it each peer computes locally
- * where a message has to go, so a message costs other peers nothing.
+ * Tracks which nodes subscribe to which pub/sub topics. The replicated table `interest` has one row per node, with the
+ * topic patterns of that node's subscribers. From this table each peer computes locally where a message has to go, so a
+ * message need not involve peers without subscribers.
  *
  * A pattern that many nodes have is stored and matched once. The result for a topic is cached until a row or a member's
  * liveness changes. This peer's row follows its local subscribers. The first change is written immediately, and further

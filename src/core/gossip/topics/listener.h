@@ -1,12 +1,12 @@
 #ifndef KITH_GOSSIP_LISTENER_H
 #define KITH_GOSSIP_LISTENER_H
 /*
- * The clients that subscribe to patterns at this peer. Each renews a lease, so dead clients are removed. Each has a
- * window: at most LISTENER_WINDOW messages or bytes are in flight to it unacknowledged. Further messages wait in the
- * client's own bounded queue. When that is full the oldest are dropped, and the client receives their count. So a slow
- * client does not affect others.
+ * A listener is a client's subscription to pub/sub topic patterns at this peer. Each client renews a lease, so dead
+ * clients are removed. Each listener has a flow-control window: at most LISTENER_WINDOW messages, or about
+ * LISTENER_WINDOW_BYTES, are unacknowledged. Further messages wait in the listener's own bounded queue. When the queue
+ * is full the oldest are dropped, and the client receives their count. So a slow client does not affect others.
  *
- * A subscription is identified by the client's id and the client's own number for it.
+ * A subscription is identified by the client's id and a number that the client chooses.
  */
 #include "core/state/turn.h"
 #include "lib/base/pattern.h"

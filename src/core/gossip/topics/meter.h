@@ -1,9 +1,9 @@
 #ifndef KITH_GOSSIP_METER_H
 #define KITH_GOSSIP_METER_H
 /*
- * Metrics per topic, for `kith info`: counts, and the latency from the publisher to this peer (histogram.h), regardless
- * of the local recipient. The latency uses both wall clocks, so it includes their difference. Topics beyond
- * METER_TOPICS are counted together under the empty name.
+ * Metrics per pub/sub topic, for `kith info`: message counts, and the latency from the publisher to this peer
+ * (histogram.h), regardless of the local recipient. The latency uses both wall clocks, so it includes their difference.
+ * Topics beyond TOPIC_METRICS_MAX are counted together under the empty name.
  */
 #include "core/wire/gen/topic.h"
 #include "lib/base/arena.h"
@@ -23,7 +23,7 @@ struct meter;
 struct meter *meter_new(void);
 void meter_free(struct meter *m);
 
-/* Returns a topic's counters, never NULL. The meter owns them. */
+/* Returns a topic's counters, never NULL. `m` owns them. */
 struct meter_topic *meter_get(struct meter *m, struct bytes topic);
 void meter_add_latency(struct meter_topic *t, int64_t latency_us); /* negative values count as 0 */
 

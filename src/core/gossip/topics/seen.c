@@ -7,7 +7,7 @@
 
 struct origin {
     struct ulid id, boot;
-    uint64_t newest;                 /* sequence number; the window ends here */
+    uint64_t newest;                 /* the window ends here */
     uint64_t bits[SEEN_WINDOW / 64]; /* bitmap, indexed by seq % SEEN_WINDOW */
     struct token_bucket budget;
     uint64_t last_used;

@@ -1,12 +1,12 @@
 #ifndef KITH_GOSSIP_SEEN_H
 #define KITH_GOSSIP_SEEN_H
 /*
- * Deduplicates messages and limits their rate by origin: each message is accepted once, and no origin exceeds its
- * budget, whichever peer forwards its messages.
+ * Deduplicates pub/sub messages and limits their rate by origin, the peer that published them. Each message is accepted
+ * once, and no origin exceeds its budget, whichever peer forwards its messages.
  *
- * Each origin has a window over its newest SEEN_WINDOW sequence numbers. Older numbers count as seen. Beyond
- * SEEN_ORIGINS origins, the one that has been silent longest is evicted. A later boot of an origin resets its window,
- * and an earlier boot is stale.
+ * Each origin has a sliding window over its newest TOPIC_DEDUP_WINDOW sequence numbers. Older numbers count as seen.
+ * Beyond TOPIC_DEDUP_ORIGINS origins, the least recently active is evicted. `boot` identifies one run of the origin's
+ * daemon: a later boot resets the window, and messages of an earlier boot are stale.
  */
 #include "lib/base/token_bucket.h"
 #include "lib/base/ulid.h"
@@ -21,7 +21,7 @@ void seen_free(struct seen *s);
 
 enum seen_result { SEEN_NEW, SEEN_DUPLICATE, SEEN_STALE, SEEN_TOO_MANY };
 
-/* Marks the message as seen. SEEN_TOO_MANY: the origin has exceeded the rate `per_origin`. */
+/* Marks the message as seen. TOPIC_DEDUP_THROTTLED: the origin has exceeded the rate `per_origin`. */
 enum seen_result seen_record(struct seen *s, const struct ulid *origin, const struct ulid *boot,
                              uint64_t seq, struct token_rate per_origin, kith_time now_us);
 

@@ -20,6 +20,7 @@ static bool charge_lane(struct storm *s, kith_time now_us, enum storm_share shar
            token_bucket_take(&s->lane[other], lane_half, now_us, cost, /* reserve_permille= */ 500);
 }
 
+/* The part of the burst, in permille, that a message must leave for higher priorities. */
 static uint32_t reserve_of(enum topic_priority priority)
 {
     switch (priority) {

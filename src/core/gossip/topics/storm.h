@@ -1,13 +1,13 @@
 #ifndef KITH_GOSSIP_STORM_H
 #define KITH_GOSSIP_STORM_H
 /*
- * Storm control for topics: limits the messages that leave this peer. The caller decides what happens to a message over
- * the limit.
+ * Rate limits (token buckets) for the pub/sub messages that leave this peer. The caller decides what happens to a
+ * message over the limit.
  *
- * An origin may publish STORM_ORIGIN_MESSAGES and STORM_ORIGIN_BYTES a second. Normal messages leave a fifth of the
- * burst for higher priorities, and low-priority messages leave half. A peer's own and forwarded messages on this lane
- * together may use STORM_LANE_BYTES a second. Each of the two is guaranteed half, and may use what the other leaves.
- * Membership has its own connections, queues and turns, and is not slowed by any of this.
+ * A peer may publish TOPIC_QUOTA_MESSAGES and TOPIC_QUOTA_BYTES a second. Normal messages leave a fifth of the burst
+ * for higher priorities, and low-priority messages leave half. All copies of a peer's own and forwarded messages
+ * together may use TOPIC_QUOTA_LANE_BYTES a second. Own and forwarded traffic are each guaranteed half, and may borrow
+ * the other's unused share. Membership traffic has its own connections and queues, and is not slowed by these limits.
  */
 #include "core/wire/gen/topic.h"
 #include "lib/base/token_bucket.h"
@@ -27,8 +27,8 @@ struct storm { /* all buckets are full when zeroed */
     struct token_bucket messages, bytes, lane[STORM_SHARES];
 };
 
-/* The rate that a receiver accepts from each origin. It is higher than the origin's own limit, because the two
- * buckets are not synchronized. */
+/* The rate that a receiver accepts from each origin (publishing peer). It is higher than the origin's own limit,
+ * because the two buckets are not synchronized. */
 extern const struct token_rate storm_receive_rate;
 
 /* The bytes charged for one copy of a message. */

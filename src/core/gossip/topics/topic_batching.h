@@ -27,8 +27,8 @@ struct topic_batching_counts {
     uint64_t packed, saved_bytes;     /* compressed frames, and the bytes saved */
 };
 
-/* Sends an encoded topic_batch. Returns whether it used the topic lane's dedicated connection. `warm`: that
- * connection was used within TOPIC_BATCHING_WARM. */
+/* Sends an encoded topic_batch. Returns whether it used the connection that is dedicated to pub/sub traffic (the
+ * topic lane). `warm`: that connection was used within TOPIC_BATCHING_WARM. */
 typedef bool topic_batching_send(void *arg, struct turn *t, const struct ulid *to,
                                  struct bytes batch, bool warm);
 

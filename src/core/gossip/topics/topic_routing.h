@@ -49,7 +49,7 @@ struct route { /* the next hops of a message */
     size_t n;         /* entries in `to`; the PUB is one entry */
     size_t copies;    /* sent by this peer; the PUB counts once per receiver */
     uint8_t hops;     /* hop limit of those copies */
-    bool tree;        /* a broadcast; `before` is unused */
+    bool tree;        /* the targets have no ranges */
     bool out_of_hops; /* the hop limit prevents further forwarding */
 };
 

@@ -1,7 +1,7 @@
 #ifndef KITH_GOSSIP_TOPIC_TAP_H
 #define KITH_GOSSIP_TOPIC_TAP_H
-/* A peer's own subscription to some patterns, for forwarding to other clusters. It holds copies of up to
- * TOPIC_TAP_MAX messages per step. */
+/* The tap captures the pub/sub messages that match its patterns, so that this peer can forward them to other
+ * clusters. It holds copies of up to TOPIC_TAP_MAX messages until it is cleared. */
 #include "core/gossip/topics/interest.h"
 #include "core/wire/gen/topic.h"
 #include "lib/base/pattern.h"
@@ -20,8 +20,8 @@ struct topic_tap {                             /* valid and empty when zeroed */
 void topic_tap_deinit(struct topic_tap *tap);
 /* Replaces the patterns. Returns false if they are unchanged. */
 bool topic_tap_set_patterns(struct topic_tap *tap, const struct bytes *patterns, size_t n);
-/* Copies the message if it matches and comes from this cluster (`abroad` is false). Returns false if it was dropped
- * because the tap is full. */
+/* Copies the message if it matches and was published in this cluster. Returns false if it was dropped because the
+ * tap is full. */
 bool topic_tap_offer(struct topic_tap *tap, const struct topic_message *message,
                      const struct topic *topic);
 void topic_tap_clear(struct topic_tap *tap);

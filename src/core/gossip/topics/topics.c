@@ -85,7 +85,7 @@ void topics_free(struct topics *tp)
     mem_free(tp);
 }
 
-/* ---- interests ---- */
+/* ---- subscriptions ---- */
 
 static void advertise_patterns(struct topics *tp, struct turn *t)
 {
@@ -308,7 +308,7 @@ static void refuse_payload(struct topics *tp, struct turn *t, const struct incom
                        err->why);
 }
 
-/* `abroad` marks a message from another cluster, whose topic has the form TOPIC@CLUSTER. */
+/* The topic of a message from another cluster has the form TOPIC@CLUSTER. */
 static int parse_topic(struct transit *tr)
 {
     return tr->message.abroad ? topic_split_remote(&tr->topic, tr->message.topic)
@@ -330,7 +330,8 @@ static void handle_message(struct topics *tp, struct turn *t, const struct incom
         deliver_locally(tp, t, tr);
         forward_message(tp, t, tr, item, &in->who.id);
         break;
-    case SEEN_DUPLICATE: /* this copy took another path, and may carry another range to serve */
+    /* This copy took another path, and may carry another fan-out range (fanout.h). */
+    case SEEN_DUPLICATE:
         tp->counts.received_again++;
         if (!item->tree)
             forward_message(tp, t, tr, item, &in->who.id);

@@ -33,7 +33,8 @@ bool topics_receive(struct topics *tp, struct turn *t, const struct incoming *in
 bool topics_on_request(struct topics *tp, struct turn *t, const struct incoming *in);
 
 struct topics_sent {
-    uint32_t accepted, dropped, peers, local; /* as in message `published` */
+    /* Messages accepted and dropped; other peers with subscribers; matching local subscriptions. */
+    uint32_t accepted, dropped, peers, local;
 };
 
 /* Publishes on behalf of a component of this peer. The topic must be well-formed. */
