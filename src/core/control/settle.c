@@ -56,6 +56,7 @@ static void add_deadline(struct context *ctx, kith_time at_us)
     ctx->deadline_us = kith_time_min(ctx->deadline_us, at_us);
 }
 
+/* Returns false if nothing was due. */
 static bool reconcile_parts(struct control *c, struct turn *t)
 {
     struct context *ctx = &c->context;

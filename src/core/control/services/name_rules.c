@@ -16,10 +16,12 @@ bool name_rules_is_bypassed(const struct role_row *role, struct bytes from, stru
     struct authority_verdict after = evaluate_role(role, authority_object(OBJECT_KIND_SERVICE, to));
 
     *ret = evaluate_role(role, authority_object(OBJECT_KIND_SERVICE, from));
+    /* Only a rule that matches `from` by name can be bypassed. */
     if (!ret->role.len || !ret->rule.on.name.len)
         return false;
     if (ret->rule.may == ACCESS_RIGHT_DENY)
         return !after.role.len || after.rule.may != ACCESS_RIGHT_DENY;
+    /* `from` is an exception to a more permissive prefix rule, which applies to `to`. */
     return after.rule.may > ret->rule.may && after.rule.on.prefix &&
            bytes_starts(from, after.rule.on.name);
 }

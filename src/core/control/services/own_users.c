@@ -44,6 +44,7 @@ static bool is_free(const struct used_ids *used, uint32_t id)
     return id - OWN_USER_FIRST < OWN_USER_COUNT;
 }
 
+/* Reserves `id` if it is free and in range, otherwise a random free id. */
 static uint32_t allocate_id(struct used_ids *used, const struct catalog *c, struct rng *rng,
                             uint32_t id)
 {

@@ -16,12 +16,13 @@ static inline bool own_users_is_auto(const struct service_spec *spec)
     return bytes_equal_str(spec->user, "auto");
 }
 
-/* Sets own_user in each specification of a request. A value supplied by a `limited` caller is ignored, except that a
- * one-off container may use the id of a service in its own stack. */
+/* Sets the dedicated user id in each specification of a request. `limited` means that the caller lacks the
+ * permission above. An id supplied by such a caller is ignored, except that a one-off container may use the id of a
+ * service in its own stack. */
 void own_users_assign(const struct catalog *c, struct rng *rng, struct service_spec *specs,
                       uint32_t n, bool limited);
 
-/* The own_user that `next` gets when it replaces `current`. */
+/* The dedicated user id that the specification `next` gets when it replaces `current`. */
 uint32_t own_users_inherit(const struct service_spec *current, const struct service_spec *next);
 
 /* Whether the service runs as the daemon's default user, and so can read the data of all other such services. */

@@ -32,7 +32,9 @@ static bool is_current(const struct catalog *c, const struct service *s, const s
     return current;
 }
 
-/* In a stack, a new version that exits with status 0 cannot take over from a server that still runs. */
+/* Whether the instance has exited successfully. For a stack's service that is not a job, this counts only if no
+ * other instance is left to serve the slot: a new version that exits with status 0 cannot take over from a running
+ * server. */
 static bool has_succeeded(const struct catalog *c, const struct instance *i)
 {
     const struct service_spec *spec =

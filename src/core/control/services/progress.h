@@ -1,22 +1,24 @@
 #ifndef KITH_CONTROL_PROGRESS_H
 #define KITH_CONTROL_PROGRESS_H
 /*
- * How far the instances of a service have converged on its desired state: its specification, the last restart, and the
- * endpoints and addresses that they were started with. It is derived from the rows, so every host gets the same result.
+ * Rollout status, like that of a Kubernetes Deployment: how far the instances of a service have converged on its
+ * desired state. That state is the specification, the last restart command, and the current endpoints and addresses.
+ * The status is derived from the replicated rows, so every host gets the same result.
  *
- * A slot is healthy when a healthy instance serves it. Without a check, the instance must have been up for min_up.
+ * A slot is the position of one replica. It is healthy when a healthy instance serves it. Without a health check, the
+ * instance must have been up for min_up_us().
  */
 #include "core/control/catalog/service_status.h"
 
-#define MIN_UP (5 * KITH_SEC) /* default */
+#define MIN_UP (5 * KITH_SEC)
 
 struct progress {
-    uint32_t wanted;  /* desired slots */
-    uint32_t healthy; /* healthy slots */
+    uint32_t wanted;
+    uint32_t healthy;
     uint32_t updated; /* healthy slots that run the desired state */
     uint32_t lost;    /* slots without a live host */
     /* Each is the first such instance on a live host, in slot order, or NULL. */
-    const struct instance *next;      /* healthy but outdated: the next to update */
+    const struct instance *next;      /* healthy but outdated */
     const struct instance *unhealthy; /* placed but unhealthy */
     /* Unhealthy, on the current version, and not waiting for dependencies. */
     const struct instance *unhealthy_new;
@@ -25,11 +27,11 @@ struct progress {
 void progress_compute(const struct catalog *c, const struct service *s, struct progress *ret);
 /* Counts only the healthy slots. Cheaper than progress_compute(). */
 uint32_t progress_count_healthy(const struct catalog *c, const struct service *s);
-/* progress_rank() returns an instance's position among the healthy but outdated instances: 0 for `next`. */
+/* progress_rank() returns an instance's position among the healthy but outdated instances: 0 for `next_to_update`. */
 #define PROGRESS_NO_RANK (UINT32_MAX / 2) /* the instance is not among them */
 uint32_t progress_rank(const struct catalog *c, const struct service *s,
                        const struct ulid *instance);
-/* Whether the service has several slots, and only `next` is healthy. */
+/* Whether the service has several slots, and only `next_to_update` is healthy. */
 static inline bool progress_is_last_healthy(const struct progress *p)
 {
     return p->wanted > 1 && p->healthy == 1 && p->next;

@@ -10,6 +10,7 @@ struct search {
     struct reference *found;
 };
 
+/* Callback for spec_walk_names(): skips `skip_count` references, then stores the next and stops the walk. */
 static bool skip_reference(void *arg, const struct spec_value *value)
 {
     struct search *search = arg;
@@ -36,7 +37,7 @@ static bool reference_at(const struct service_spec *spec, uint32_t at, struct re
 bool references_next(const struct service_spec *spec, uint32_t *at, struct reference *ret)
 {
     while (spec && reference_at(spec, (*at)++, ret)) {
-        /* '@': in another cluster. */
+        /* Skip names with '@', which refer to another cluster. */
         if (ret->name.len && !memchr(ret->name.data, '@', ret->name.len))
             return true;
     }

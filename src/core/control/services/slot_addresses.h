@@ -9,7 +9,7 @@
  */
 #include "core/control/catalog/catalog.h"
 
-/* `which` has the form N.PORT. */
+/* `slot_and_port` has the form N.PORT. */
 void slot_address_print(struct buf *out, const struct catalog *c, const struct service *s,
                         struct bytes which);
 

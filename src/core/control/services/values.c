@@ -9,7 +9,7 @@
 
 typedef void endpoint_printer(struct buf *out, struct bytes host, uint32_t port);
 
-/* For values_hash(): omits the brackets around IPv6 addresses, so that the hash matches that of older versions. */
+/* For spec_vars_hash(): omits the brackets around IPv6 addresses, so that the hash matches that of older versions. */
 static void print_bare(struct buf *out, struct bytes host, uint32_t port)
 {
     buf_append(out, host.data, host.len);
@@ -224,7 +224,7 @@ static void walk_mesh(struct walk *w, struct bytes service)
     }
 }
 
-/* Never waits for a slot, because that slot may be waiting for this one. */
+/* A slot address never clears `stable`: two replicas would otherwise wait for each other. */
 static void walk_slot(struct walk *w, struct bytes which)
 {
     if (!w->out)

@@ -1,14 +1,19 @@
 #ifndef KITH_CONTROL_VALUES_H
 #define KITH_CONTROL_VALUES_H
 /*
- * The variables of a specification: ${addr}, ${instance}, ${slot}, ${devices}, ${port.NAME}, ${mesh.SERVICE}, which is
- * the service's own address on this host (mesh_addresses.h), ${slot.N.PORT} in files (slot_addresses.h),
- * ${messages.WHAT} (bus.h), ${token} (host/app_token.h), and ${endpoint.SERVICE}, which is a comma-separated list of
- * host:port of the service's serving instances, ordered by slot. ${data} and ${$} are left unchanged, for the daemon to
- * resolve. Anything else is literal text.
+ * Expands the variables in a service's specification:
  *
- * Only endpoints and slots change while an instance runs, and they are the same for every instance of a service.
- * values_hash() covers all of them, so that hosts can compare their values.
+ * - ${addr}, ${instance}, ${slot}, ${devices}, ${port.NAME}: properties of the instance.
+ * - ${endpoint.SERVICE}: host:port of SERVICE's serving instances, comma-separated, in slot order.
+ * - ${mesh.SERVICE}: the mesh address of SERVICE on this host (mesh_addresses.h).
+ * - ${slot.N.PORT}, in files: the address of replica N (slot_addresses.h).
+ * - ${messages.WHAT}: access to the message bus (bus.h).
+ * - ${token}: the instance's bearer token (host/app_token.h).
+ *
+ * ${data} and ${$} are left for the daemon to expand. Anything else is literal text.
+ *
+ * Endpoints and slot addresses can change while an instance runs, and are the same for every instance of a service.
+ * They are hashed, so that any host can detect an instance with outdated values.
  */
 #include "core/auth/bearer.h"
 #include "core/control/catalog/service_status.h"
@@ -17,6 +22,7 @@
 /* An optional dependency (`wants`) that should run counts as absent after being down for this long. */
 #define VALUES_ABSENT_AFTER (30 * KITH_SEC)
 
+/* The inputs for expanding the variables of one instance. All pointers are borrowed. */
 struct values {
     /* IPv4 address of the mesh for a container on a private network; 0 for loopback. */
     uint32_t mesh_ipv4;
@@ -43,8 +49,8 @@ struct bytes values_resolve(const struct values *v, struct bytes text, struct ar
 
 /* Hash of the current values of all endpoints that the specification uses; 0 if it uses none. */
 uint64_t values_hash(const struct catalog *c, const struct service_spec *spec);
-/* Whether these endpoints are stable: each needed service is ready, and each wanted service is ready or counts as
- * absent. If only a timeout is pending, lowers *at_us to its expiry. */
+/* Whether these endpoints are stable: each required dependency (`needs`) is ready, and each optional dependency is
+ * ready or counts as absent. If only a timeout is pending, lowers *at_us to its expiry. */
 bool values_are_stable(const struct catalog *c, const struct service_spec *spec, kith_time now_us,
                        kith_time *at_us);
 

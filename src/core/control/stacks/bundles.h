@@ -1,12 +1,13 @@
 #ifndef KITH_CONTROL_BUNDLES_H
 #define KITH_CONTROL_BUNDLES_H
 /*
- * Sealed bundles: the environment, arguments and secret files of one version of a service.
+ * A bundle holds the environment, arguments and secret files of one version of a service in a stack (a Compose
+ * project). This module seals (encrypts) and opens (decrypts) bundles.
  *
- * The encrypted bundle is a field of the specification. So it is immutable, a change rolls the service, a rollback
+ * The sealed bundle is a field of the specification. So it is immutable, a change causes a rolling update, a rollback
  * restores it, and it is deleted with its version. Its key is derived from the stack's key, an unlisted secret that
- * secrets/sealing.h keeps sealed to the current hosts. After a host was removed from the cluster, new bundles get a new
- * stack key. The stack's name is authenticated with a bundle, so a copy in another stack cannot be opened.
+ * secrets/sealing.h keeps encrypted for the current hosts. After a host was removed from the cluster, new bundles get a
+ * new stack key. The stack's name is authenticated with a bundle, so a copy in another stack cannot be opened.
  */
 #include "core/control/common/context.h"
 #include "core/wire/gen/stack.h"

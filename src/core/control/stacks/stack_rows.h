@@ -1,15 +1,17 @@
 #ifndef KITH_CONTROL_STACK_ROWS_H
 #define KITH_CONTROL_STACK_ROWS_H
 /*
- * The rows of table stack: one for each stack, and one for each service, volume and network that a stack owns.
+ * A stack is a Compose project: services, volumes and networks that are deployed together. Table `stack` has a row for
+ * each stack, and an ownership row for each of these objects.
  *
- * A service belongs to the stack that its specification names. Its ownership row repeats that for the threads that
+ * A service belongs to the stack that its specification names. The ownership row duplicates this for the threads that
  * check permissions, which have no specifications (core/auth/rolebook.h). A volume's row outlives `kith down`, so that
  * no other stack gets its data.
  */
 #include "core/control/common/context.h"
 #include "core/wire/gen/stack.h"
 
+/* The first byte of a row's key. The object's name follows. */
 enum stack_row_kind {
     STACK_ITSELF = 'S',
     STACK_SERVICE = ROLEBOOK_STACK_SERVICE,

@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_BACKUP_LIST_H
 #define KITH_CONTROL_BACKUP_LIST_H
-/* The state of backups, as users see it. Any host responds from its rows. */
+/* Reports the status of backups, for `kith backups` and for metrics. The status rows are replicated, so any host can
+ * respond. */
 #include "core/control/common/context.h"
 #include "core/wire/gen/metrics.h"
 

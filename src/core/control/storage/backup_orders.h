@@ -1,7 +1,11 @@
 #ifndef KITH_CONTROL_BACKUP_ORDERS_H
 #define KITH_CONTROL_BACKUP_ORDERS_H
-/* Builds and sends orders, the task descriptions that kith-backup executes. Apart from host/unsealing.h, this is
- * where the secrets of a service are decrypted. */
+/*
+ * Builds and sends orders, the task descriptions that the helper program kith-backup executes. Orders contain
+ * decrypted secrets, so callers must wipe them. Only this module and host/unsealing.h decrypt a service's secrets.
+ *
+ * A workspace is the name of a task's working directory.
+ */
 #include "core/control/common/context.h"
 
 /* Fills in the repository, its password and its credentials, in `mem`. Returns an error message if a secret cannot

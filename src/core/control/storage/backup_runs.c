@@ -46,7 +46,7 @@ struct backup_run {
     uint32_t paused_ms;
     bool prunes;
     struct ulid client;       /* the host that received the restore request */
-    kith_time client_seen_us; /* when `client` was last seen alive */
+    kith_time client_seen_us; /* when `requester` was last seen alive */
 };
 
 /* Context for processing one slot. */
@@ -83,7 +83,7 @@ void backup_runs_deinit(struct backup_runs *all)
         free_run(&all->first);
 }
 
-/* ---- the lock ---- */
+/* ---- the host's data lock, which keeps instances off data that is captured or replaced ---- */
 
 static struct data_lock make_lock(const struct visit *v, enum data_lock_mode mode)
 {
@@ -227,7 +227,8 @@ static struct backup_result decode_result(const struct visit *v)
     return result;
 }
 
-/* A nonzero hash of the inputs that must not change during a run: the parts and, for a backup, the repository. */
+/* A nonzero hash of the inputs that must not change during a run: the parts (volumes and directories) and, for a
+ * backup, the repository. */
 static uint64_t hash_inputs(const struct visit *v)
 {
     struct backup_order order = {.parts = v->scope->parts, .parts_n = v->scope->parts_n};
@@ -303,6 +304,7 @@ static void start_prepare(struct visit *v, bool force)
     send_order(v, STEP_PREPARE, &order, error);
 }
 
+/* Does nothing while the data lock is taken or a writer is starting or stopping. A later tick retries. */
 static void start_capture(struct visit *v)
 {
     struct backup_order order = make_order(v, BACKUP_TASK_CAPTURE);
@@ -382,7 +384,8 @@ static bool is_due(const struct visit *v)
     /* A host that has just restarted may not know yet that its data was replaced. */
     if (v->status.saved_ms && v->t->now_us < v->c->started_us + STARTUP_GRACE)
         return false;
-    /* A database that is still initialising has nothing to lose. */
+    /* A `before` hook needs a healthy instance. The first backup also waits for one, because a database that is
+     * still initialising has no data worth saving. */
     if ((backup->before.argv_n || !v->status.saved_ms) && is_slot_wanted(v) &&
         !find_healthy_instance(v))
         return false;
@@ -663,6 +666,7 @@ static void drop_unwanted(struct backup_runs *all, struct locals *locals, struct
     }
 }
 
+/* Deletes the working directories that belong to no run. */
 static void sweep_workspaces(struct backup_runs *all, struct context *c, struct turn *t)
 {
     struct backup_order order = {.task = BACKUP_TASK_SWEEP,

@@ -1,13 +1,14 @@
 #ifndef KITH_CONTROL_BACKUP_RUNS_H
 #define KITH_CONTROL_BACKUP_RUNS_H
 /*
- * Makes and restores the backups of the data on this host. No vote is needed: a slot's data are on one host.
+ * Makes and restores the backups of the data on this host. A run is the state machine for one slot (replica) of a
+ * service. No consensus is needed, because a slot's data is on one host.
  *
- *     backup    prepare --> capture --> upload     the instances are paused during the capture
- *     restore   fetch --> (stop) --> replace       the instances run until the snapshot is here and verified
+ * - Backup: prepare, capture, upload. The instances are paused during the capture.
+ * - Restore: fetch, replace. The instances are stopped only after the snapshot is fetched and verified.
  *
- * Each word is a task of kith-backup (proto/backup.toml). A restarted daemon repeats a backup, and reports a fetch as
- * interrupted. It completes a replacement before anything starts on those data.
+ * Each step is a task of the helper program kith-backup (proto/backup.toml). A restarted daemon repeats a backup, and
+ * reports a fetch as interrupted. It completes a replacement before any instance starts on that data.
  */
 #include "core/control/common/context.h"
 

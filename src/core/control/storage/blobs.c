@@ -18,7 +18,7 @@ struct blob_transfer {
     uint64_t task_id; /* 0 if a fetch has failed or found no source */
     kith_time retry_us;
     struct stored_row row;
-    bool upload, last; /* this is a part of an upload; it is the final part */
+    bool upload, last;
     struct waiter client;
 };
 
@@ -63,6 +63,7 @@ static bool is_live_copy(const struct context *c, const struct turn *t, const st
 
 /* ---- fetching from another host ---- */
 
+/* Fetches the blob from a random live holder, unless a transfer of it exists already. */
 static void fetch_blob(struct blobs *b, struct context *c, struct turn *t, struct bytes digest,
                        bool transient)
 {
@@ -257,7 +258,8 @@ static struct bytes blob_of(const struct row *row)
                : (struct bytes){0};
 }
 
-/* Of the live hosts without a copy, the first by rendezvous hashing makes the next one. */
+/* Whether this host should make the next copy: it ranks first, by rendezvous hashing, among the live hosts without
+ * the blob. */
 static bool is_next_holder(const struct context *c, const struct turn *t, struct bytes digest)
 {
     struct ulid seed = blob_lineage(digest);

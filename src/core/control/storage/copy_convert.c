@@ -201,6 +201,7 @@ static bool is_open(const struct volume_work *w, const struct volume *v)
            (!sibling || fencing_is_pool_open(w->context, sibling));
 }
 
+/* Copies the data while the services run. `first` is the conversion's first volume in the table. */
 static void run_live_passes(struct volume_work *w, const struct volume *first)
 {
     const struct task *failed = NULL;

@@ -189,6 +189,8 @@ static void snapshot_regularly(const struct visit *visit)
     struct copy_row own = copy_work_updated_row(visit->w, &visit->first->pool.set, task);
     kith_time cooldown_us = task->paused_us * COPY_PAUSE_FACTOR;
 
+    /* Use the short interval if a move is under way, the writers have just stopped, or the last snapshot predates a
+     * restore or lacks a volume. */
     if (visit->first->state == VOLUME_STATE_COPYING ||
         copy_is_before_restore(&own, &own.snapshot) ||
         (policy->count && has_become_idle(visit, task)) ||
@@ -259,10 +261,15 @@ static bool take_snapshots(const struct visit *visit)
 /* ---- standbys ---- */
 
 enum standby_health {
+    /* Removed from the cluster, or down with a copy too old to keep. */
     STANDBY_GONE,
+    /* Down, without a recent copy. */
     STANDBY_ABSENT,
+    /* Drained, unable to run the services, or in error without a recent copy. */
     STANDBY_FAILING,
+    /* Up and catching up, or down with a recent copy. */
     STANDBY_USABLE,
+    /* Up, with a recent copy: of this generation, and within the policy's maximum data loss. */
     STANDBY_CURRENT
 };
 
@@ -309,6 +316,7 @@ static bool has_plain_pool(struct volume_work *w, const struct ulid *node)
            found.fallback.len;
 }
 
+/* Picks the eligible host that stores the fewest volumes. Returns false if there is none. */
 static bool find_standby(const struct visit *visit, const struct volume_group *group,
                          struct ulid *ret)
 {
@@ -377,6 +385,8 @@ static bool is_armed(const struct visit *visit)
            volume_work_is_due(w, w->lease->granted_us + LEASE_PROPAGATION);
 }
 
+/* Automatic failover requires fencing, which goes from OFF to ARMING once this host holds the write lease, and to ON
+ * once the lease is enforced (write_lease.h). */
 static void reconcile_fencing(const struct visit *visit, struct volume_pool *pool)
 {
     const struct context *c = visit->w->context;

@@ -1,12 +1,12 @@
 #ifndef KITH_CONTROL_COPY_HOME_H
 #define KITH_CONTROL_COPY_HOME_H
 /*
- * The duties of a copy set's home. A copy set is a group of volumes that is snapshotted as a unit, and is represented
- * by its first volume. Its home is the host with the writable data, and its standbys are the hosts that fetch the
- * snapshots. Each move or failover starts a new generation of the set.
+ * The primary's side of asynchronous volume replication. A copy set is a group of volumes that is snapshotted as a
+ * unit, and is represented by its first volume (`first`). Its home is the primary, the host with the writable data. Its
+ * standbys are the hosts that fetch the snapshots. Each move or failover starts a new generation of the set.
  *
- * The home opens the set, takes its snapshots, chooses its standbys, and enables or disables automatic failover. On
- * shutdown, it takes a final snapshot after the writers have stopped.
+ * The home opens the set in its storage pool, takes snapshots, chooses the standbys, and enables or disables automatic
+ * failover. On shutdown, it takes a final snapshot after the writers have stopped.
  */
 #include "core/control/storage/volume_work.h"
 

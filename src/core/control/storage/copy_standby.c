@@ -147,6 +147,7 @@ static void promote_standby(struct volume_work *w, const struct volume *first)
     volume_draft_close(&w->draft);
 }
 
+/* Promotes this host if an operator has chosen it, or if it qualifies for automatic failover. */
 static void fail_over_if_home_down(struct volume_work *w, const struct volume *first)
 {
     const struct context *c = w->context;

@@ -1,18 +1,19 @@
 #ifndef KITH_CONTROL_COPY_STANDBY_H
 #define KITH_CONTROL_COPY_STANDBY_H
 /*
- * The duties of a standby of a copy set (volumes that are snapshotted as a unit), or of the target of its move. Such a
- * host fetches the images of the services, and each snapshot that the home (the host with the writable data) publishes.
- * A host without a role in a set deletes its snapshots.
+ * The replica's side of asynchronous volume replication. A copy set is a group of volumes that is snapshotted as a
+ * unit, and is represented by its first volume (`first`). Its home is the host with the writable data. A standby, or
+ * the target of a move, fetches each snapshot that the home publishes, and the images of the services. A host without a
+ * role in a set deletes its snapshots.
  *
- * When the home is down, the live standby with the newest copy takes over, after it has revoked the home's lease
- * (write_lease.h). It does so automatically only if that copy has every volume of the group, is at most `max_loss` old,
- * is no older than the last failover, and is the final one if the home has shut down.
+ * When the home is down, the live standby with the newest copy is promoted, after it has revoked the home's lease
+ * (write_lease.h). This is automatic only if that copy has every volume of the group, is at most `max_loss` old, is no
+ * older than the last failover, and is the final snapshot if the home has shut down.
  */
 #include "core/control/storage/volume_work.h"
 
 #define COPY_PROBE_RETRY (1 * KITH_MIN)
-/* Interval for checking whether an operator has deleted retained data. */
+/* Interval for checking whether an operator has deleted the data that this host retains from before a failover. */
 #define COPY_RETAINED_POLL (10 * KITH_MIN)
 
 void copy_standby_reconcile(struct volume_work *w);

@@ -1,9 +1,12 @@
 #ifndef KITH_CONTROL_COPY_WORK_H
 #define KITH_CONTROL_COPY_WORK_H
 /*
- * Helpers for copy sets, the groups of volumes that are snapshotted as a unit (catalog/copy_rows.h). They run tasks in
- * this host's storage pool, and maintain its copy row, which reports the snapshot that it has. A new task for a set
- * kills the previous task, so callers must run one at a time.
+ * Operations on this host's storage pool, which holds the copy sets: groups of volumes that are snapshotted and
+ * replicated as a unit (catalog/copy_rows.h). The functions run pool tasks in the helper program kith-backup, and
+ * maintain the copy rows, in which each host reports its snapshot of a set.
+ *
+ * A new task for a set kills the previous task, so callers must run one at a time. Results are allocated in
+ * w->draft.mem.
  */
 #include "core/control/catalog/copy_rows.h"
 #include "core/control/storage/volume_work.h"
@@ -21,7 +24,7 @@ const struct volume *copy_work_first(const struct volume_work *w, const struct v
 /* Sets `pool` in the draft for each volume of the set. */
 void copy_work_set_pool(struct volume_work *w, const struct volume *first,
                         const struct volume_pool *pool);
-/* Makes `first` the pool's first standby, and removes `gone` from the standbys. */
+/* Makes the host `added` the first standby, and drops the host `removed` from the standbys. */
 void copy_work_swap_standby(struct volume_work *w, struct volume_pool *pool,
                             const struct ulid *first, const struct ulid *gone);
 

@@ -53,7 +53,8 @@ static void register_directory(struct volume_work *w, const struct service *s)
         if (v.empty || !data_dirs_find(c, w->turn, spec_data_dir(spec), &p->slot, &v.id))
             v.id = turn_ulid(w->turn);
     }
-    if (!volumes_get(w->draft.base, &v.id)) /* else its predecessor is still being deleted */
+    /* Else an old volume with this id is still being deleted. */
+    if (!volumes_get(w->draft.base, &v.id))
         (void)volume_draft_add(&w->draft, &v);
 }
 
@@ -80,9 +81,9 @@ static void create_directory(struct volume_work *w, const struct volume *v)
 
 /* ---- releasing ---- */
 
-/* After the release, the placement tracks the data, so it must have the correct location. A host in `leftovers`
- * would delete the data if the slot moved there. A previous home that still has its row would mistake its outdated
- * data for the slot's. */
+/* Whether the directory can leave the volume table. The placement then tracks the data, so it must have the correct
+ * location. No host may still have a copy to delete: it would delete the live data if the slot moved there. No
+ * previous home may still have a data row: it would mistake its outdated data for the slot's. */
 static bool may_release(struct volume_work *w, const struct volume *v)
 {
     if (v->state != VOLUME_STATE_READY || volume_is_pooled(v) || v->leftovers_n ||

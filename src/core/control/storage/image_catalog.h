@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_IMAGE_CATALOG_H
 #define KITH_CONTROL_IMAGE_CATALOG_H
-/* Derives from the cluster state which container images the services use, and which hosts have them. */
+/* Builds the image catalog from the cluster state: the container images that services use, each with its holders
+ * (the hosts that have it). Hosts share only pinned images, whose reference includes a digest. */
 #include "core/control/common/image_rows.h"
 
 #define IMAGE_CATALOG_HOLDERS 8u /* max source hosts listed per image */

@@ -248,6 +248,7 @@ static kith_time copy_delay(const struct context *c, const struct turn *t,
     if (rank >= IMAGE_COPIES_CANDIDATES)
         return KITH_NEVER;
     *budget -= missing ? bytes : 0;
+    /* As many hosts as there are missing copies start together. The rest are staggered fallbacks. */
     uint32_t concurrent = missing ? missing : 1;
 
     return IMAGE_COPIES_DELAY +

@@ -20,10 +20,12 @@
 #include "core/control/host/local.h"
 
 #define IMAGE_COPIES_INTERVAL (250 * KITH_MS) /* min interval between catalogs */
-#define IMAGE_COPIES_REFRESH  (5 * KITH_MIN)
-/* Before copying, as a replica may still pull the image. */
-#define IMAGE_COPIES_DELAY          (3 * KITH_SEC)
-#define IMAGE_COPIES_STAGGER        (30 * KITH_SEC) /* delay between successive candidates */
+/* Interval between catalogs while nothing changes. */
+#define IMAGE_COPIES_REFRESH (5 * KITH_MIN)
+/* Delay before a prefetch, because a replica may still be pulling the image. */
+#define IMAGE_COPIES_DELAY   (3 * KITH_SEC)
+#define IMAGE_COPIES_STAGGER (30 * KITH_SEC) /* delay between successive candidates */
+/* Only this many of the best-ranked hosts try to prefetch an image. */
 #define IMAGE_COPIES_CANDIDATES     4u
 #define IMAGE_COPIES_PUSHED_STAGGER (10 * KITH_SEC)
 #define IMAGE_COPIES_STANDBYS       2u

@@ -53,6 +53,7 @@ static uint32_t count_copies(struct push_context *ctx, struct bytes pinned)
     return copies;
 }
 
+/* Reports the CPU architectures of the live hosts, and how many copies the client should wait for. */
 static void describe_hosts(struct push_context *ctx, struct pushed_images *ret)
 {
     const struct members *members = ctx->c->catalog.members;

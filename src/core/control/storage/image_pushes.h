@@ -1,12 +1,12 @@
 #ifndef KITH_CONTROL_IMAGE_PUSHES_H
 #define KITH_CONTROL_IMAGE_PUSHES_H
 /*
- * The messages of proto/push.toml. A client pushes an image like this:
+ * Receives container images directly from a client, without a registry (proto/push.toml). The client sends:
  *
- *     push_image    the host names the layers that it lacks
- *     put_layer     for each part of those
- *     push_image    the host verifies and unpacks them, and the tag moves (pushed_tags.h)
- *     get_pushed    until a second host has the image (image_copies.h)
+ * - push_image: the host responds with the layers that it lacks.
+ * - put_layer, for each chunk of those layers.
+ * - push_image again: the host verifies and unpacks the layers, and updates the tag (pushed_tags.h).
+ * - get_pushed, repeatedly, until a second host has the image (image_copies.h).
  */
 #include "core/control/common/reply.h"
 

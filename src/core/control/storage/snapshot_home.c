@@ -161,6 +161,8 @@ static void begin_rollback(struct visit *visit, const struct service *s, const s
         (void)add_service_snapshot(visit, s, source);
 }
 
+/* Begins a pending rollback, or admits the version if it needs no snapshot. Otherwise requests the snapshot once an
+ * instance is about to start and none is stopping. If the row is full, admits without a snapshot. */
 static void try_admit(struct visit *visit, const struct service *s)
 {
     struct ulid source = pending_restore(visit, s);
@@ -360,6 +362,7 @@ static bool is_present(const struct snapshot_result *result, const struct ulid *
     return false;
 }
 
+/* Drops the snapshots whose removal has finished, and fails ready snapshots that are missing from the pool. */
 static void compare_with_pool(struct visit *visit, const struct snapshot_result *result)
 {
     uint32_t n = 0;

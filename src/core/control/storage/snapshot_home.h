@@ -2,14 +2,15 @@
 #define KITH_CONTROL_SNAPSHOT_HOME_H
 /*
  * Takes, restores and deletes the snapshots in this host's storage pool (catalog/snapshot_rows.h). A snapshot covers
- * one copy set, a group of volumes. No consensus is needed.
+ * one copy set (a group of volumes), and is taken on the set's home, the host with the writable data. No consensus is
+ * needed.
  *
- * Each change is first written to the host's row. One task then reconciles the pool with that row, so a restarted
- * daemon repeats unfinished work. The row does not change while the task runs.
+ * Each change is first written to the host's snapshot row. One task then reconciles the pool with that row, so a
+ * restarted daemon repeats unfinished work. The row does not change while the task runs.
  *
  * A new version of a service is admitted (allowed to use the data) only after a snapshot. If the snapshot fails or
  * times out, the row records that, and the version starts anyway. A rollback to a snapshot waits for the restore
- * without a timeout. The admitted versions are also stored with the data, in a record called its label. So after a
+ * without a timeout. The admitted versions are also stored with the data, in a record called the label. So after a
  * failover, the new home knows whether its copy predates the restore.
  */
 #include "core/control/storage/volume_work.h"

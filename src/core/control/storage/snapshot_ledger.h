@@ -1,7 +1,8 @@
 #ifndef KITH_CONTROL_SNAPSHOT_LEDGER_H
 #define KITH_CONTROL_SNAPSHOT_LEDGER_H
-/* A mutable working copy of this host's snapshot row for one copy set (catalog/snapshot_rows.h). The ledger owns its
- * memory. Changes take effect with snapshot_ledger_write(). */
+/* Edits this host's snapshot row for one copy set, a group of volumes that is snapshotted as a unit
+ * (catalog/snapshot_rows.h). The row lists the snapshots, and the version of each service that may use the data. The
+ * editor owns a working copy, and changes take effect with snapshot_editor_write(). */
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/common/context.h"
 
@@ -9,7 +10,8 @@ struct snapshot_ledger {
     struct context *context;
     struct turn *turn;
     struct ulid set;
-    const struct volume *first; /* the set's first volume; NULL unless this host is its home */
+    /* NULL unless this host is the set's home (has its writable data). */
+    const struct volume *first;
     /* Its lists point to the two arrays below, which have the maximum size. */
     struct snapshot_row row;
     struct volume_snapshot *snapshots;

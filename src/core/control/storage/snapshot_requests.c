@@ -131,6 +131,8 @@ static void handle_change(struct snapshot_requests *all, const struct context *c
         request->id = turn_ulid(t);
     bool creates = request->action == SNAPSHOT_ACTION_CREATE;
     bool removes = request->action == SNAPSHOT_ACTION_REMOVE;
+    /* `target` is the snapshot to restore or remove. Except for a removal, `loc` is set only if the request repeats
+     * one that is already recorded. */
     const struct snapshot_location *named =
         creates ? NULL : locate_snapshot(t, v, &request->snapshot, mem);
     const struct snapshot_location *loc =

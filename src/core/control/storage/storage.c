@@ -65,6 +65,7 @@ void storage_on_row(struct storage *s, struct context *c, struct turn *t, const 
         c->dirty = true;
     if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
         s->blobs.copies_checked = false;
+    /* Only a blob's key is longer than a node id plus a volume id. */
     if (row->table == TABLE_ID_STORED && row->key.len > 2 * sizeof(struct ulid)) {
         s->blobs.copies_checked = false;
         c->dirty = true;

@@ -1,11 +1,13 @@
 #ifndef KITH_CONTROL_STORAGE_TASKS_H
 #define KITH_CONTROL_STORAGE_TASKS_H
 /*
- * The volume tasks that this host has requested from its daemon, and their results.
+ * Tracks the asynchronous disk operations on volumes that this host has requested from its daemon, and their results.
  *
- * In every step, the code that works on a volume requests the tasks that the volume's state requires. A task that is no
- * longer requested is forgotten, and its result is ignored. So all progress follows from the table of volumes, and a
- * restarted daemon repeats what it had not finished.
+ * Tasks are collected by mark and sweep. Every reconcile step calls tasks_get() for the tasks that each volume's state
+ * requires. Any other task is freed, and its result is ignored. So all progress follows from the volume table, and a
+ * restarted daemon repeats unfinished work.
+ *
+ * The TIMER and MARKER kinds run nothing. A timer's `updated_us` is the start of a delay.
  */
 #include "core/state/turn.h"
 #include "lib/base/buf.h"
@@ -20,7 +22,7 @@ enum task_kind {
     TASK_REMOVE,
     TASK_MEASURE,
     TASK_WAIT,
-    /* For copy sets: */
+    /* For copy sets, the groups of volumes that are snapshotted as a unit: */
     TASK_CONVERT_DELAY,
     TASK_PREPARE,
     TASK_SWITCH,
@@ -31,7 +33,7 @@ enum task_kind {
     TASK_SNAPSHOT_MOVE,
     /* The snapshot at shutdown. */
     TASK_SNAPSHOT_FINAL,
-    TASK_RESTORING, /* this and TASK_IDLE are only markers, and run nothing */
+    TASK_RESTORING,
     TASK_IDLE,
     TASK_FETCH,
     TASK_DROP,
@@ -71,10 +73,11 @@ struct tasks { /* valid and empty when zeroed */
 };
 
 void tasks_deinit(struct tasks *all);
-/* Finds or creates a task, and marks it as wanted. The pointer is valid until tasks_sweep(). */
+/* Finds or creates a task, and marks it as in use. The pointer is valid until tasks_sweep(). */
 struct task *tasks_get(struct tasks *all, const struct turn *t, enum task_kind kind,
                        const struct ulid *subject, const struct ulid *key);
 void task_set_running(struct task *task, uint64_t number);
+/* Records the end of a run. `why` is the error, and is empty on success. */
 void task_end(struct task *task, const struct turn *t, uint64_t bytes, struct bytes why);
 /* The running task whose id is `number`, or NULL. */
 struct task *tasks_find_running(struct tasks *all, uint64_t number);

@@ -1,11 +1,12 @@
 #ifndef KITH_CONTROL_VOLUME_DRAFT_H
 #define KITH_CONTROL_VOLUME_DRAFT_H
 /*
- * This host's draft of the next version of the table of volumes.
+ * Changes the volume table by optimistic concurrency, like a Kubernetes update with a resourceVersion. The table is a
+ * single value that the voters decide with Paxos. A draft is this host's edited copy.
  *
- * A draft is rebuilt in every step from the last decided table, and is proposed with the next number. The voters accept
- * one table for each number, so a draft takes effect only if nothing that it was based on has changed. A proposal gets
- * no response: a host that still wants a change after the next decision drafts it again.
+ * The draft is rebuilt in every reconcile step from the last decided table, and is proposed with the next sequence
+ * number. The voters accept one table for each number, so a draft takes effect only if its base is still current. A
+ * proposal gets no response: a host that still needs a change after the next decision drafts it again.
  */
 #include "core/control/catalog/volumes.h"
 #include "core/state/turn.h"

@@ -9,9 +9,10 @@
 #include "core/control/storage/stored_rows.h"
 #include "core/control/storage/volume_clone.h"
 
+/* The task key for tasks that are not part of a move. */
 static const struct ulid no_move;
 
-/* ---- the first claim ---- */
+/* ---- adding new volumes to the table ---- */
 
 static void add_missing(struct volume_work *w, const struct service_spec *spec,
                         const struct ulid *home)

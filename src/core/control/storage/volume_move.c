@@ -181,6 +181,7 @@ static bool ensure_flushed(struct volume_work *w, const struct volume *first)
     return task->state == TASK_DONE || task->state == TASK_FAILED;
 }
 
+/* Returns whether the task has succeeded. Cancels the move if it has failed. */
 static bool check_task_or_cancel(struct volume_work *w, const struct volume *first,
                                  struct task *task, struct bytes subject)
 {
@@ -433,6 +434,8 @@ static void move_back(struct volume_work *w, const struct volume *first,
     }
 }
 
+/* Ends the move once the previously healthy services are healthy on this host. After a failure or timeout, moves
+ * back if the previous home is alive. */
 static void await_services(struct volume_work *w, const struct volume *first)
 {
     const struct catalog *c = &w->context->catalog;

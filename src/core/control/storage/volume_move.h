@@ -1,7 +1,8 @@
 #ifndef KITH_CONTROL_VOLUME_MOVE_H
 #define KITH_CONTROL_VOLUME_MOVE_H
 /*
- * Moves a group of volumes to another host. A majority decides each state transition (volume_draft.h):
+ * Live migration of a group of volumes (those tied together by the services that mount them) from their home, the host
+ * that stores them, to a target host. A majority decides each state transition (volume_draft.h):
  *
  * - ready -> copying: an operator requests the move, or the home is drained.
  * - copying -> stopping: the target could start every service, and has copied all but the latest changes.
@@ -10,7 +11,7 @@
  * - starting -> ready: all services that were healthy are healthy again. The previous home deletes its copy.
  * - starting -> stopping: a service does not become healthy, so the group moves back, at most once.
  *
- * The volumes of a copy set (catalog/copy_rows.h) are transferred as snapshots, and their previous home becomes a
+ * Replicated volumes (a copy set, catalog/copy_rows.h) are transferred as snapshots, and their previous home becomes a
  * standby.
  *
  * Before `starting`, the move is cancelled if a step fails or the target is lost, and the services continue on the old

@@ -52,7 +52,7 @@ static struct bytes host_name(const struct volume_work *w, const struct ulid *no
 }
 
 /* Picks the host `named`, or if that is zero, the best host other than `except`. Returns false, with the reason in
- * r->text, if there is no such live host. */
+ * r->response, if there is no such live host. */
 static bool find_host(struct volume_work *w, struct volume_request *r, const struct ulid *named,
                       const struct ulid *except, struct ulid *ret)
 {
@@ -78,8 +78,8 @@ static enum result add_volume(struct volume_work *w, struct volume_request *r,
                         w->draft.base->count);
 }
 
-/* Finds a volume to colocate the new volume with. A service's volumes are created one by one, and keeping a stack's
- * volumes together keeps those together too. */
+/* Finds a volume whose host the new volume should share: a volume of its group, or else of its stack. The fallback
+ * keeps a service's volumes together although they are created one by one. */
 static const struct volume *find_neighbour(struct volume_work *w,
                                            const struct change_volume *change)
 {
@@ -231,6 +231,7 @@ static struct bytes retired_name(const struct volume *v, struct arena *mem)
                                   (const char *)v->name.data, id.s + strlen(id.s) - 8));
 }
 
+/* Implements --empty: replaces the group's volumes on a dead host with empty volumes, and renames the old ones. */
 static enum result handle_replace(struct volume_work *w, struct volume_request *r,
                                   const struct volume *v, const struct ulid *host)
 {
@@ -345,8 +346,8 @@ static enum result evaluate_request(struct volume_work *w, struct volume_request
                                                 : handle_replace(w, r, v, &host);
 }
 
-/* Drops forgotten hosts from the leftovers, because they will never delete their files. A host that has left stays
- * listed: it may only be rebooting. */
+/* Removes hosts that are no longer members from each volume's list of hosts with files to delete, because they will
+ * never do so. A host that has only left stays listed: it may be rebooting. */
 static void release_forgotten(struct volume_work *w)
 {
     const struct volume *v;

@@ -120,6 +120,7 @@ bool volume_work_choose_host(struct volume_work *w, const struct volume_group *g
     const struct members *all = w->context->catalog.members;
     uint32_t fewest = UINT32_MAX;
 
+    /* Prefer the scheduler's choice for the first service, then the candidate with the fewest volumes. */
     if (group->services_n && find_target(w, group->services[0], /* wanted= */ NULL, ret) &&
         volume_work_is_candidate(w, group, except, ret))
         return true;

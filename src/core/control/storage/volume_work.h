@@ -1,7 +1,12 @@
 #ifndef KITH_CONTROL_VOLUME_WORK_H
 #define KITH_CONTROL_VOLUME_WORK_H
-/* The context of one reconciliation step for volumes, and helpers shared by the volume, copy and snapshot modules.
- * The context lives for one storage_reconcile(), and borrows everything except its draft. */
+/*
+ * The context of one reconcile step for volumes, and helpers shared by the volume, copy and snapshot modules. It
+ * lives for one storage_reconcile(), and borrows everything except `draft`, the pending edits to the volume table.
+ *
+ * A volume's home is the host that stores it. A group is the volumes that must share a home, with the services that
+ * mount them.
+ */
 #include "core/control/common/context.h"
 #include "core/control/storage/tasks.h"
 #include "core/control/storage/volume_draft.h"
@@ -30,7 +35,7 @@ struct volume_work {
 
 /* Returns whether `at_us` has been reached. If not, schedules a step for that time. */
 bool volume_work_is_due(struct volume_work *w, kith_time at_us);
-/* Runs a pass over the volume's directory. */
+/* Starts `task` as a data pass: a creation, copy or deletion of the volume's directory. */
 void volume_work_transfer(struct volume_work *w, struct task *task, const struct volume *v,
                           enum data_pass pass);
 /* Sets the volume's note, a status message for users, in the draft if it differs. */

@@ -30,12 +30,14 @@ bool write_lease_renew(struct volume_work *w)
         l->run_id = turn_ulid(w->turn);
     bool ours = !row.ended && ulid_equal(&row.instance, &l->run_id);
 
+    /* A new grant has arrived. The lease runs from the time of the request, on the boot clock. */
     if (ours && row.asked_us + LEASE_TERM > c->pool.lease_until_us) {
         c->pool.lease_until_us = row.asked_us + LEASE_TERM;
         c->pool.fence = row.fence;
         c->dirty = true;
         l->granted_us = t->now_us;
     }
+    /* Request the lease if it is not held or a renewal is due. The same request is resent only after a delay. */
     if ((!ours || volume_work_is_due(w, t->now_us + row.asked_us + LEASE_RENEW - t->boot_us)) &&
         (l->request_seq != row.number + 1 || volume_work_is_due(w, l->retry_us))) {
         l->request_seq = row.number + 1;

@@ -1,11 +1,13 @@
 #ifndef KITH_CONTROL_WRITE_LEASE_H
 #define KITH_CONTROL_WRITE_LEASE_H
 /*
- * The lease under which a host writes to volumes with automatic failover. Each host has one row in table `lease` for
- * all its volumes, with the same timing as a slot's lease (host/lease.h).
+ * Fencing for volumes with automatic failover: the home (the host with the writable data) may write only while it holds
+ * a lease. Each host has one row in table `lease` for all its volumes, with the same timing as a slot's lease
+ * (host/lease.h).
  *
- * A standby first revokes the home's expired lease, which raises its fencing number, and then changes the volume's
- * home. Both steps are compare-and-swap decisions of a majority, so they fail if the standby has missed a renewal.
+ * To take over, a standby first revokes the home's expired lease, which raises its fencing number, and then changes the
+ * volume's home. Both steps are compare-and-swap decisions of a majority, so they fail if the standby has missed a
+ * renewal.
  *
  * The old home can reacquire its lease at any time, with the raised number. It may use a volume only while that number
  * is at most the volume's `term`, so it must first raise the term in the volume table. That change competes with the

@@ -24,7 +24,7 @@ struct exporting { /* valid when zeroed */
     struct telemetry_status status; /* the daemon's last report, in mem */
     struct arena mem;
     kith_time written_us; /* time of the last row write; 0 if none since the start */
-    bool published;       /* this host may have a row */
+    bool published;
 };
 
 void exporting_start(struct exporting *e, struct context *c, struct turn *t, struct bytes version);

@@ -23,7 +23,7 @@ struct message {
     kith_time at_us;
     /* First announcement, kept until the tree delivers the payload; else 0. */
     kith_time announced_us;
-    uint64_t store_token; /* store token that frames about a local broadcast must wait for */
+    uint64_t store_token; /* the disk write that must finish before a local broadcast is sent */
     uint32_t holders;     /* bitmask of the neighbour slots that have the broadcast */
     struct message *next;
     TREE_ENTRY(message) by_id;
@@ -110,7 +110,8 @@ void broadcast_stop(struct broadcast *b)
 
 void broadcast_start(struct broadcast *b, struct turn *t)
 {
-    /* Continue the sequence from an earlier period in partial view. */
+    /* The incarnation in the high 32 bits keeps the numbers above those of earlier runs. The sequence of an earlier
+     * period in partial view is continued. */
     uint64_t min_seq = state_incarnation(t->state) << 32;
     b->seq = b->seq > min_seq ? b->seq : min_seq;
     b->enabled = true;
@@ -355,6 +356,8 @@ static void handle_cast(struct broadcast *b, struct turn *t, const struct incomi
             m->holders |= from;
         if (m && !cast->pulled)
             measure_lag(b, t, m);
+        /* A duplicate that was neither pulled nor flooded came over a lazy link, so the sender wrongly treats the
+         * link as eager. */
         if (slot >= 0 && !cast->pulled && cast->hops > seeding_hops(b) &&
             !(broadcast_tree_eager_mask(b->tree) & from))
             send_prune(b, t, slot);

@@ -1,42 +1,40 @@
 #ifndef KITH_GOSSIP_BROADCAST_H
 #define KITH_GOSSIP_BROADCAST_H
 /*
- * Delivers a payload to every peer of a large cluster, once, and quickly even when frames are lost.
+ * Delivers a payload of rows to every peer of a large cluster, once, and quickly even when frames are lost. It is based
+ * on Plumtree (Leitao, Pereira, Rodrigues, 2007). Eager links form a spanning tree (broadcast_tree.h) and carry
+ * payloads. The other, lazy links normally carry only announcements. On the wire, a broadcast is `cast`, an
+ * announcement is `have`, and a pull is `graft`. Unlike in Plumtree, a graft does not change the tree.
  *
- * A broadcast's id is its origin and a sequence number of that origin. A peer that receives a broadcast for the first
- * time merges its rows and immediately forwards it over its eager links (broadcast_tree.h), except to the sender and to
- * peers that are known to have it. It also announces the id on its own PUB, to which only neighbours subscribe. An
- * announced broadcast that does not arrive is pulled, on the connection of the pulling side. The delay before a pull
- * depends on who announced it:
+ * A broadcast's id is its origin and a sequence number of that origin. A peer that receives a new broadcast merges its
+ * rows and immediately forwards it over its eager links, except to peers that are known to have it. It also announces
+ * the id on its PUB socket, to which only neighbours subscribe. An announced broadcast that does not arrive is pulled,
+ * on the connection of the pulling side. The delay before a pull depends on who announced it:
  *
  * - An eager neighbour announces and sends at the same time, on two connections. If only the announcement has arrived,
  *   the payload was lost, and TCP retransmits it after 200 ms and a round trip. The peer pulls only if that is lost
- *   too: after BROADCAST_EAGER_WAIT and five quarters of a round trip, from the nearest neighbour that announced it.
- * - If no eager neighbour has announced it, the fault is further up the tree, and all peers below it miss the same
- *   payload. Each waits a random time from BROADCAST_LAZY_WAIT to BROADCAST_LAZY_WAIT_MAX, and the first to pull
- *   forwards it to the others.
+ *   too: after BROADCAST_EAGER_WAIT and 1.25 round trips, from the nearest neighbour that announced it.
+ * - If no eager neighbour has announced it, the fault is further up the tree, and a whole subtree misses the payload.
+ *   Each peer waits a random time from BROADCAST_LAZY_WAIT to BROADCAST_LAZY_WAIT_MAX, and the first to pull forwards
+ *   it to the others.
  *
- * The first hops go to all neighbours, eager or not, until one in BROADCAST_SEEDS members has the payload. These seeds
- * shorten the paths to all others, and ensure that no subtree is missed if the tree changes at that moment. Each seed
- * costs about one copy. When probes return late, as they do under packet loss, it is one in BROADCAST_SEEDS_LOSS
- * (core_has_packet_loss()). A gap in an origin's numbers is pulled from the sender of the next broadcast.
+ * The first hops are flooded to all neighbours, until one in BROADCAST_FLOOD_RATIO members has the payload
+ * (BROADCAST_FLOOD_RATIO_LOSS under packet loss). This shortens the paths to all others, and ensures that no subtree is
+ * missed if the tree changes at that moment. It costs about one copy per flooded peer. A gap in an origin's numbers is
+ * pulled from the sender of the next broadcast.
  *
- * A peer is busy while broadcasts arrive less than BROADCAST_BUSY apart. It then saves frames in three ways:
+ * A peer is busy while broadcasts arrive less than BROADCAST_BUSY_GAP apart. It then saves frames in three ways:
  *
- * - It forwards at its next time event, which is due at once. So the broadcasts that had already arrived share a frame
- *   (cast_queue.h), and none waits for one that has not.
- * - It gathers announcements for BROADCAST_GATHER_BUSY.
- * - It does not pull what the tree is only slow to deliver (missing.h).
+ * - It forwards at its next time event, which is due at once. So the broadcasts that have already arrived share a frame
+ *   (cast_queue.h), without waiting for more.
+ * - It batches announcements for BROADCAST_ANNOUNCE_BUSY.
+ * - It postpones pulls while the tree is merely slow (missing.h).
  *
- * During a surge of starting instances (core/peer/pacing.h), broadcasts wait BROADCAST_GATHER_SURGE for others to share
- * their frame, unless one has a row that cannot wait. Announcements are gathered for BROADCAST_ANNOUNCE_SURGE.
+ * During a surge of starting instances (core/peer/pacing.h), broadcasts are batched for BROADCAST_BATCH_SURGE, unless a
+ * row is urgent, and announcements for BROADCAST_ANNOUNCE_SURGE.
  *
- * Source: Plumtree (Leitao, Pereira, Rodrigues, 2007) for eager and lazy links, announcements and grafts. Here a graft
- * only pulls a payload; the beacons maintain the tree.
- *
- * The numbers seen from each origin stop loops and replays (origins.h). Limits: BROADCAST_HOPS_MAX hops; BROADCAST_KEEP
- * broadcasts, of BROADCAST_KEEP_BYTES in total, are kept for BROADCAST_KEEP_US to answer pulls; MISSING_MAX announced
- * broadcasts are tracked. Repair delivers anything beyond these limits.
+ * The numbers seen from each origin stop loops and replays (origins.h). The hop count, the cache that serves pulls, and
+ * the number of pending pulls are bounded. Repair (anti-entropy) delivers anything beyond these limits.
  */
 #include "core/gossip/broadcast/broadcast_tree.h"
 #include "lib/base/token_bucket.h"
@@ -70,7 +68,8 @@ void broadcast_free(struct broadcast *b);
 void broadcast_start(struct broadcast *b, struct turn *t);
 void broadcast_stop(struct broadcast *b);
 
-/* Broadcasts rows with this peer as the origin. The effects carry the current wait token. */
+/* Broadcasts rows with this peer as the origin. The frames are held until the disk write identified by t->out->wait
+ * has finished. */
 void broadcast_originate(struct broadcast *b, struct turn *t, const struct bytes *records,
                          uint32_t records_n);
 

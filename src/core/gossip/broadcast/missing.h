@@ -1,12 +1,14 @@
 #ifndef KITH_GOSSIP_MISSING_H
 #define KITH_GOSSIP_MISSING_H
 /*
- * Broadcasts that were announced and have not arrived. After its timeout each is requested from the nearest neighbour
- * that announced it. After several attempts it is counted and left to repair.
+ * Tracks the broadcasts that neighbours have announced but that have not arrived (broadcast.h). After a timeout, each
+ * is pulled (requested) from the nearest neighbour that announced it. After several attempts it is counted and left to
+ * repair (anti-entropy). A slot is an index in struct neighbours.
  *
- * On overloaded hosts, announcements overtake the payloads that are queued in the tree. Pulling those doubles the load
- * that caused the queue. So while payloads keep arriving late, the first pull waits for twice their lag. During a
- * surge (gossip_begin_surge()) pulls also have a budget, which is enough for what is lost and too small for a backlog.
+ * On overloaded hosts, announcements overtake the payloads that are queued in the broadcast tree. Pulling these
+ * payloads doubles the load that caused the queue. So while payloads keep arriving late, the first pull waits for twice
+ * their lag. During a surge of instance starts (gossip_begin_surge()), pulls are also rate-limited: enough to recover
+ * lost frames, but not a backlog.
  */
 #include "core/gossip/broadcast/broadcast.h"
 #include "core/gossip/overlay/neighbours.h"
@@ -30,6 +32,7 @@ struct missing {
     struct missing_cast items[MISSING_MAX];
     uint32_t count;
     kith_time due_us; /* earliest deadline of the items, or KITH_NEVER */
+    /* The largest recent delay from announcement to delivery, and when that measurement expires. */
     kith_time lag_us, lag_until_us;
     struct token_bucket surge_pulls;
 };

@@ -8,7 +8,7 @@
 struct origin {
     struct ulid id;
     uint64_t first, highest;    /* the first number that arrived, and the highest */
-    uint64_t seen;              /* bit i is set if highest - i was seen */
+    uint64_t seen;              /* bit i is set if highest_seq - i was seen */
     struct origin *prev, *next; /* LRU list */
     TREE_ENTRY(origin) by_id;
 };

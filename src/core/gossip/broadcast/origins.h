@@ -1,11 +1,12 @@
 #ifndef KITH_GOSSIP_ORIGINS_H
 #define KITH_GOSSIP_ORIGINS_H
 /*
- * Records which broadcasts of each origin have arrived (broadcast.h), so that each is merged and forwarded once.
+ * Detects duplicate broadcasts (broadcast.h) with a sliding window of sequence numbers for each origin, the peer that
+ * started the broadcast. The high 32 bits of a number are the origin's incarnation, which rises when it restarts.
  *
- * A number also counts as seen if it is 64 or more below the highest, or belongs to an earlier incarnation. Beyond
- * ORIGINS_MAX origins, the one that has been silent longest is evicted. A replay of its broadcasts would then change
- * nothing, but be relayed once more.
+ * A number also counts as seen if it is 64 or more below the highest, or belongs to an earlier incarnation. When the
+ * table is full, the least recently active origin is evicted. A replay of its broadcasts would then change nothing, but
+ * be relayed once more.
  */
 #include "core/wire/gen/overlay.h"
 #include "lib/base/tree.h"

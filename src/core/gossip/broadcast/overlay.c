@@ -24,8 +24,8 @@ struct overlay {
     struct broadcast_tree tree;
     struct broadcast *broadcast;
     struct relay *relay;
-    uint64_t round;         /* the last tree round reported to `links` */
-    bool partial;           /* partial view instead of full view */
+    uint64_t round; /* the last tree round reported to `links` */
+    bool partial;
     kith_time stale_us;     /* time of the first member change since the last view update */
     kith_time update_at_us; /* next view update, or KITH_NEVER */
 };
@@ -58,7 +58,7 @@ const struct ulid *overlay_find_publisher(const struct overlay *o, struct bytes 
 
 /* ---- the view ---- */
 
-/* Notifies the parts of removed and added links. */
+/* Updates the subscriptions, the tree and the broadcaster for removed and added neighbours. */
 static void apply_link_changes(struct overlay *o, struct turn *t)
 {
     uint32_t ended, made;
@@ -133,7 +133,8 @@ static void update_view(struct overlay *o, struct turn *t)
         subscribe_all(o, t);
 }
 
-/* Debounces bursts of member changes. A newcomer also waits until it has settled (newcomers.h). */
+/* Debounces bursts of member changes. A peer that has just joined also waits until it may open connections
+ * (newcomers.h). */
 static void schedule_view_update(struct overlay *o, kith_time now_us)
 {
     if (o->update_at_us == KITH_NEVER)

@@ -24,7 +24,8 @@
 #include "core/gossip/detector/detect.h"
 
 /* The view is full with up to this many live members, including this peer. */
-#define OVERLAY_FULL_MAX   8
+#define OVERLAY_FULL_MAX 8
+/* Hysteresis: a partial view (only a few neighbours) becomes full again at this many live members. */
 #define OVERLAY_FULL_AGAIN 6
 /* The subscription to a member that died or left is kept this long, in case it returns. */
 #define OVERLAY_LINGER (30 * KITH_SEC)

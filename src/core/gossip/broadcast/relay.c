@@ -38,7 +38,7 @@ struct relay {
     bool muted;
     uint32_t rotation;                 /* round-robin counter for enum verdict_path */
     kith_time lingers_until_us;        /* see relay_linger() */
-    kith_time relayed_us;              /* when `news` was last flushed */
+    kith_time relayed_us;              /* when `membership` was last flushed */
     kith_time redundant_at_us;         /* when to flush `redundant`, or KITH_NEVER */
     kith_time newcomers_at_us;         /* when to flush `for_newcomers`, or KITH_NEVER */
     struct record_batch news;          /* membership rows to publish */

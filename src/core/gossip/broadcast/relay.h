@@ -1,15 +1,17 @@
 #ifndef KITH_GOSSIP_RELAY_H
 #define KITH_GOSSIP_RELAY_H
 /*
- * Decides which newly received rows are forwarded to other peers, by which paths, and when.
+ * Decides which newly received rows are forwarded to other peers, by which paths, and when. In full view, every peer
+ * subscribes to all others. In partial view (the parameter `partial`), it subscribes only to a few neighbours
+ * (overlay.h).
  *
- * Membership rows are small and urgent. In partial view, each peer republishes those that are new to it. Verdicts also
- * go over the probe connections, and under packet loss they rotate among the connections to the neighbours. Newcomers
- * (newcomers.h) receive membership rows on the connection of their hello. All other rows go along the tree
- * (broadcast.h). Bursts are collected for some tens of milliseconds, in batches of at most 2,048 rows and 1 MiB. Rows
- * beyond that are left to repair.
+ * Membership rows are small and urgent. In partial view, each peer republishes those that are new to it. Verdicts (rows
+ * that declare a member dead) also go over the failure detector's probe connections, and under packet loss they rotate
+ * among the connections to the neighbours. Peers that have just joined (newcomers.h) receive membership rows on their
+ * join connection. All other rows go along the tree (broadcast.h).
  *
- * The parameter `partial` is true in partial view (overlay.h).
+ * Bursts are collected for some tens of milliseconds, in batches of at most 2,048 rows and 1 MiB. Rows beyond that are
+ * left to repair (anti-entropy).
  */
 #include "core/gossip/broadcast/broadcast.h"
 #include "core/gossip/common/core.h"

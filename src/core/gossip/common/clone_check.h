@@ -3,9 +3,10 @@
 /*
  * Detects cloned data directories: two live peers with one node id.
  *
- * A restart writes the member row with a new boot. If the previous boot then writes it again with a higher incarnation,
- * both were alive at the same time, which no restart causes. The one with the later boot ULID is treated as the clone,
- * and its frames are refused. Which one that is depends on their clocks, but every peer reaches the same decision.
+ * Each run of a daemon has a boot id, a ULID that it writes to its member row. If the previous boot id reappears with a
+ * higher incarnation, both runs were alive at the same time, which no restart causes. The run with the later boot id is
+ * treated as the clone, and its frames are refused. That choice depends on the two hosts' clocks, but every peer
+ * reaches the same decision.
  */
 #include "lib/base/ulid.h"
 

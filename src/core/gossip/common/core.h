@@ -104,14 +104,14 @@ struct core {
      * (detector/local_health.h). Without it, an overloaded host would time out on slow responses and retry, which
      * keeps all hosts overloaded. */
     kith_time lag_us, extra_timeout_us;
-    kith_time surge_until_us;   /* see gossip_begin_surge() */
+    kith_time surge_until_us;   /* end of a surge of instance starts (gossip_begin_surge()) */
     kith_time healthy_since_us; /* since when most probes are acked on time; 0 if they are not */
     bool pushed;                /* this step's frame was a push of rows */
     bool live_changes;          /* this step's rows are live changes, not repair */
     struct core_trip trips[CORE_TRIPS];
     /* Moving average of the fraction of probe acks that were delayed by apparent packet loss, in 1/65536. */
     int32_t late_ratio;
-    uint32_t trips_n; /* total count; the latest is trips[(trips_n - 1) % CORE_TRIPS] */
+    uint32_t trips_n; /* total recorded; rtt_samples is a ring buffer */
     struct refusal_log refusal_log;
     struct core_counts counts;
     /* Delay from a row's write timestamp to its arrival at this peer. */

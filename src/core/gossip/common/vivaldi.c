@@ -90,6 +90,7 @@ void vivaldi_update(struct vivaldi_self *self, const struct coord *remote, kith_
     int64_t flat = vector_length(delta);
     int64_t heights = self->height + (int64_t)remote->height * VIVALDI_SCALE;
     int64_t distance = flat + heights;
+    /* The less certain this position is relative to the remote one, the more the sample counts. */
     int64_t weight = self->error * ONE / (self->error + remote_error);
     int64_t sample_error = (int64_t)abs_value(distance - rtt) * ONE / rtt;
     sample_error = clamp_value(sample_error, 0, (int64_t)VIVALDI_ERROR_MAX * ONE / 1000);
@@ -97,6 +98,7 @@ void vivaldi_update(struct vivaldi_self *self, const struct coord *remote, kith_
     self->error = clamp_value(self->error, (int64_t)VIVALDI_ERROR_MIN * ONE / 1000,
                               (int64_t)VIVALDI_ERROR_MAX * ONE / 1000);
 
+    /* The spring pushes this peer away if the estimate was too short, and pulls it closer otherwise. */
     int64_t force = (rtt - distance) * weight / ONE / GAIN;
     int64_t norm = flat == 0 ? pick_random_direction(delta, rng) : distance;
     const int64_t limit = VIVALDI_AXIS_MAX * VIVALDI_SCALE;

@@ -324,6 +324,7 @@ void detect_on_member(struct detect *d, struct turn *t, const struct ulid *id)
     }
     if (member->incarnation == ps->incarnation)
         return;
+    /* A new incarnation invalidates all suspicions and reports about the previous one. */
     ps->incarnation = member->incarnation;
     ps->from_previous_run = false;
     clear_suspicion(d, ps);
@@ -509,6 +510,7 @@ static void run_tick(struct detect *d, struct turn *t, kith_time at_us)
     propagate_lag(d);
     local_health_on_round(&d->local_health, probed, missed);
     d->core->counts.doubt = d->local_health.score;
+    /* This peer counts as healthy while at most a quarter of its subjects are overdue. */
     if (4 * missed > probed)
         d->core->healthy_since_us = 0;
     else if (d->core->healthy_since_us == 0)

@@ -1,21 +1,22 @@
 #ifndef KITH_GOSSIP_DETECT_H
 #define KITH_GOSSIP_DETECT_H
 /*
- * The failure detector.
+ * The failure detector. As in Rapid, each member (the subject) is probed by a few others (its observers, rings.h). When
+ * enough observers agree, one writes a verdict: a row that declares the member dead.
  *
- * Once a second, in one tick, a peer probes the members that it observes (rings.h). A probe without
- * a response after half of its timeout (probe_state_timeout()) is repeated on the bulk socket: one lost packet can
- * stall a TCP connection for seconds, but rarely stalls both. After the full timeout the member is a suspect, and its
- * observers vote (failure_quorum.h). A closed connection is a hint: the member is probed immediately with a shorter
- * timeout, since a live process reconnects. A response ends the suspicion, however late it is. A few dead members are
- * probed indefinitely, and a member that sends while it is considered dead is notified of that. It refutes the verdict,
- * which is how the sides of a partition find each other again. local_health.h handles misses that are this peer's own
- * fault. Responses also carry a digest of all rows: if two idle peers differ, they repair immediately.
+ * Once a second, in one tick, a peer probes its subjects. A probe without an ack after half of its timeout
+ * (probe_state_timeout()) is repeated on the member's bulk data socket: one lost packet can stall a TCP connection for
+ * seconds, but rarely stalls both. After the full timeout the member is a suspect, and its observers vote
+ * (failure_quorum.h). An ack ends the suspicion, however late it is. A closed connection is a hint: the member is
+ * probed immediately with a shorter timeout, since a live process reconnects. local_health.h handles timeouts that are
+ * this peer's own fault.
  *
- * Peers in one arc of the ring tick at the same time of their wall clocks. A peer then sends and answers nearly all its
- * probes in one wake-up, which costs more than the frames themselves. Clocks that differ only lose this saving.
+ * Dead members are still probed occasionally, and a member that sends while it is considered dead is notified. As in
+ * SWIM, it refutes the verdict with a higher incarnation, which is how partitions heal. Acks also carry a digest of all
+ * rows: if two idle peers differ, they run anti-entropy immediately.
  *
- * Timers: the tick, a probe's timeout, the next check for silent members, and this peer's turn to write a verdict.
+ * Peers in one arc of the ring tick at the same wall-clock time. A peer then sends and acks nearly all its probes in
+ * one wake-up, and wake-ups cost more than frames. Clock skew only loses this saving.
  */
 #include "core/gossip/common/core.h"
 

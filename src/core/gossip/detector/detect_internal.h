@@ -23,7 +23,7 @@ struct detect {
     uint64_t dead_nonce;
     uint32_t generation;
     bool started;
-    bool stale; /* the ring has changed, so the subjects (observed members) must be recomputed */
+    bool stale;                 /* the subjects (observed members) must be recomputed */
     bool member_removed;        /* that change removed a member */
     bool first_probe_armed;     /* TIMER_FIRST_PROBE is set */
     bool had_subjects;          /* subjects have been assigned at least once */

@@ -40,7 +40,7 @@ struct failure_quorum {
     unsigned withdrawals; /* recent withdrawals; reset after a minute of good local health */
 };
 
-/* The quorum when `left` of a member's `observers` are not excluded. */
+/* The quorum when `eligible` of a member's `observers` are not excluded. */
 size_t failure_quorum_size(size_t observers, size_t left);
 
 /* Sends to a watched member on an existing probe connection: outbound for a subject (a member that this peer

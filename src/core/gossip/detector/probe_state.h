@@ -31,8 +31,8 @@ struct probe_state {
     by_id;                     /* Next to the id and the per-frame fields, for cache locality. */
     kith_time last_contact_us; /* time of the member's last frame of any kind */
     uint64_t route;            /* reply route of its latest probe; 0 if it never sent one */
-    bool subject;              /* this peer is one of its observers */
-    bool co_observer;          /* it also observes one of this peer's subjects */
+    bool subject;              /* this peer observes (regularly probes) the member */
+    bool co_observer;          /* the member also observes one of this peer's subjects */
     bool disconnected;         /* the probe connection has closed and not reopened */
     kith_time connected_us;    /* when the probe connection opened; 0 if unknown */
     bool from_previous_run;    /* known from a previous run, with no contact since */
