@@ -307,7 +307,7 @@ void control_on_row(struct control *c, struct turn *t, const struct row *row,
     else if (row->table == TABLE_ID_AUDIT || row->table == TABLE_ID_AUDIT_HEAD)
         audit_on_row(c->context.audit, t, row);
     else if (row->table == TABLE_ID_REGISTRATION)
-        /* Never triggers a placement or start. */
+        /* A registration never causes an instance to be scheduled or started. */
         registrations_on_row(&c->endpoints, &c->context, t, row);
     else if (row->table == TABLE_ID_MAINTENANCE)
         maintenance_on_row(&c->endpoints, &c->context, row);
@@ -361,10 +361,11 @@ void control_on_exited(struct control *c, struct turn *t, const struct event_exi
     if (inst && inst->phase != PHASE_IDLE && inst->phase != PHASE_CLAIMING)
         lifecycle_on_exited(&c->locals, &c->context, t, inst, e);
     else
-        lifecycle_clean(t, &e->instance); /* an orphan; see adopt.h */
+        lifecycle_clean(t, &e->instance); /* No local instance owns this process; see adopt.h. */
     c->context.dirty = true;
 }
 
+/* Several modules start probes, so the result is offered to each until one recognizes it. */
 void control_on_check_result(struct control *c, struct turn *t, const struct event_checked *e)
 {
     struct local *inst = local_find(&c->locals, &e->instance);
@@ -464,7 +465,8 @@ void control_on_sample(struct control *c, struct turn *t)
     app_token_sweep(&c->locals, &c->context, t);
     lost_tokens_update(c, t);
     subscriptions_recheck(&c->authorizer.subscriptions);
-    control_check_demand(c, t); /* the mesh does not report a waiting call again */
+    /* The mesh reports a request that waits for an instance only once. */
+    control_check_demand(c, t);
     scaling_evaluate(c, t);
     healing_tick(c, t);
     bus_start_tick(&c->bus, c, t);

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_CONTROL_H
 #define KITH_CONTROL_CONTROL_H
 /*
- * The part of the state machine that manages services: the desired state (catalog.h), commands (command.h), placement
- * (place.h), the instances on this host (host.h), health (health.h), and requests about them (request.h). This header
- * is all that src/core/peer needs.
+ * The control plane, which runs on every host and combines the roles of the API server, scheduler and kubelet of
+ * Kubernetes: the desired state (catalog.h), commands (command.h), scheduling (place.h), the instances on this host
+ * (host.h), health (health.h), and requests about them (request.h). This header is all that src/core/peer needs.
  *
  * A row is a record of a replicated table. A turn holds the time, the state and the output for handling one event. The
  * event handlers mostly record what changed, and control_reconcile() then makes the decisions.
@@ -73,7 +73,7 @@ void control_on_data_moved(struct control *c, struct turn *t, const struct event
 void control_on_mesh_status(struct control *c, struct turn *t, struct bytes status);
 /* EVENT_NETWORK, EVENT_LISTENERS. */
 void control_on_network_event(struct control *c, struct turn *t, const struct event *e);
-/* The lookup file could not be written. Schedules a new attempt. */
+/* The file from which local applications read service endpoints could not be written. Schedules a new attempt. */
 void control_on_lookup_failure(struct control *c, const struct turn *t);
 /* Until `until_us`, other hosts' instance reports may be delayed because there are so many. */
 void control_on_report_surge(struct control *c, kith_time until_us);

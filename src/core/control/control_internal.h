@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_INTERNAL_H
 #define KITH_CONTROL_INTERNAL_H
 /*
- * All parts of control together: for control.c, which calls them in order, and for requests and commands that involve
- * several parts. Parts read the catalog (the decoded services and instances) and write replicated rows. Each part
- * reacts to the writes of the others when it next reconciles.
+ * The state of all modules of the control plane: for control.c, which calls them in order, and for requests and
+ * commands that involve several modules. Modules read the catalog (the decoded services and instances) and write
+ * replicated rows. Each module reacts to the writes of the others when it next reconciles.
  */
 #include "core/control/access/authorize.h"
 #include "core/control/alerts/alerts.h"
@@ -42,10 +42,10 @@
 struct control {
     struct context context;
     struct authorizer authorizer;
-    struct place place; /* placement of slots on hosts */
+    struct place place; /* Assigns slots (replicas) to hosts. */
     struct balance balance;
     struct regroup regroup;
-    struct locals locals;     /* instances on this host */
+    struct locals locals;
     struct arrivals arrivals; /* slots that move here with their data */
     struct storage storage;
     struct endpoint_set endpoints;
@@ -62,10 +62,12 @@ struct control {
     struct https https;
     struct exporting exporting;
     struct check_requests check_waiters; /* clients that wait for on-demand health checks */
+    /* `kith why` requests that wait for the output of failed checks. */
     struct why_waits why_waits;
     struct log_lists log_lists;
     struct backups backups;
     struct alerts alerts;
+    /* Links to other clusters. */
     struct bridges bridges;
     struct scaling scaling;
     struct flag_reports flag_reports;

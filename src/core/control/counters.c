@@ -2,9 +2,10 @@
 #include "core/control/control_internal.h"
 #include "core/control/placement/data_risks.h"
 
-/* An upper bound, checked by the static assertion below. */
+/* The most entries that control_add_counters() (control.h) adds. Checked by the static assertion below. */
 #define COUNTERS_MAX 36
 
+/* Appends one of the control plane's counters and gauges to the response of `kith info`. */
 static void add_counter(struct info *info, struct counter *counters, const char *name,
                         int64_t value)
 {

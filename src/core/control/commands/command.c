@@ -19,6 +19,7 @@
 #include "core/control/services/references.h"
 #include "core/wire/image_reference.h"
 
+/* The row of table cluster that makes all daemons exit. */
 #define HALT_KEY     "halt"
 #define WARNINGS_MAX 4u /* Per response to an apply; `kith refs` lists all. */
 

@@ -1,16 +1,19 @@
 #ifndef KITH_CONTROL_COMMAND_H
 #define KITH_CONTROL_COMMAND_H
 /*
- * Commands: the requests that change the cluster, from any host and socket. A command is fully validated first
- * (validate.h). Then its own row, the events of its history and the rows that it changes are written in one store
- * batch, and the response waits until that batch is on disk. Placement and the hosts do the rest when they see the
- * rows.
+ * Commands: the requests that change the cluster. Any host accepts them. An `apply` creates or updates services, like
+ * `kubectl apply`; a `change` is an imperative operation such as scale, stop or drain.
  *
- * Commands are idempotent by the client's ULID. The ids of what a command creates are derived from it, and a repeated
- * command gets the same response as the first time. A different command with the same id is refused. A refused command
- * is recorded too, with the reason.
+ * A command is fully validated first (validate.h). Then its own row (a record of a replicated table), the events of its
+ * history and the rows that it changes are written together, and the response waits until they are on disk. The
+ * scheduler and the hosts do the rest when they see the rows.
  *
- * One executor runs the commands that must wait for something, with the same functions: see batches.h.
+ * Commands are idempotent by the client's ULID. The ids of new objects are derived from that ULID, and a repeated
+ * command gets the same response as the first time. A command of another kind with the same id is refused. A refused
+ * command is recorded too, with the reason.
+ *
+ * A batch is a group of commands, called steps, that may wait for each other. One host executes batches, with the same
+ * functions: see batches.h.
  */
 #include "core/control/catalog/catalog.h"
 #include "core/state/turn.h"
@@ -22,13 +25,13 @@ struct control;
 
 /* Metadata that is recorded with a command in addition to its request. A zeroed struct is valid. */
 struct command_meta {
-    struct ulid cause; /* If zero, the request's cause is used. */
+    struct ulid cause; /* The command that led to this one. If zero, the request's cause is used. */
     const struct ulid *depends;
     uint32_t depends_n;
     struct bytes step; /* The command's name within a batch. */
     /* PROPOSED: execute the command. Otherwise skip it, and record this final state. */
     enum command_state skip_state;
-    struct bytes why; /* The reason for skipping it. */
+    struct bytes why;
 };
 
 /* Handle apply and change requests. */

@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_COMMAND_HISTORY_H
 #define KITH_CONTROL_COMMAND_HISTORY_H
 /*
- * Commands as users see them: each with the entries that all hosts wrote about it, ordered by time. A command's state
- * is that of its most advanced entry.
+ * Reads recorded commands, as `kith commands` shows them. A command's history consists of the state changes (accepted,
+ * done, failed...) that any host recorded for it, ordered by time. The command's state is the most advanced state in
+ * its history.
  */
 #include "core/control/common/context.h"
 

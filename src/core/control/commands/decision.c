@@ -6,7 +6,8 @@
 
 #include <string.h>
 
-#define STAMP_TTL (10 * KITH_MIN) /* By then every live host has received the row. */
+/* How long decisions list the timestamp of a changed service. By then every live host has received the change. */
+#define STAMP_TTL (10 * KITH_MIN)
 
 struct decision_row decision_read(const struct state *state, struct arena *mem)
 {
@@ -71,7 +72,8 @@ static void carry_stamps(struct decision_row *next, const struct decision_row *l
     next->stamps = n ? all + n - next->stamps_n : NULL;
 }
 
-/* Finished batches stay listed until the list is full, because an executor may still have their batch row. */
+/* Copies the progress of the other batches from `last`, and adds `progress`. Finished batches, which have no step
+ * states, stay listed until the list is full, because an executor may still have their batch row. */
 static void carry_progress(struct decision_row *next, const struct decision_row *last,
                            const struct batch_progress *progress, struct arena *mem)
 {

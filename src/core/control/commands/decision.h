@@ -1,13 +1,14 @@
 #ifndef KITH_CONTROL_DECISION_H
 #define KITH_CONTROL_DECISION_H
 /*
- * The row DECISION_KEY of table decision, which makes the steps of batches take effect atomically and exactly once.
+ * Makes the steps of batches (groups of commands) take effect atomically and exactly once. A decision is like an entry
+ * of a consensus log of which only the latest is kept, in the row DECISION_KEY of table decision.
  *
- * The executor, the host that runs batches (executor.h), writes nothing itself. It proposes the next version of this
- * row, with the records (encoded rows) that the steps wrote in a dry run and the resulting progress of each batch. A
- * majority of the voters accepts one row for each sequence number (kv/paxos/proposer.h). A host that receives the row
- * merges all of its records in one step. So if an executor dies at any point, or is only considered dead, the row shows
- * its successor whether a step took effect.
+ * The executor, the host that runs batches (executor.h), writes nothing itself. It proposes the next decision, with the
+ * records (encoded rows) that the steps wrote in a dry run and the resulting progress of each batch. A majority of the
+ * voters accepts one decision for each sequence number (kv/paxos/proposer.h). A host that receives the decision merges
+ * all of its records at once. So if an executor dies at any point, or is only considered dead, the next executor can
+ * see whether a step took effect.
  *
  * Records keep the timestamps of their decision, so a late record overwrites nothing newer. Another decision always
  * follows and omits the records, so they cannot restore rows that are deleted later.

@@ -240,7 +240,7 @@ static struct stack_names list_stack_services(const struct context *c, const str
     return ret;
 }
 
-/* Returns false if a service of the caller outside this stack has one of `names` under `needs`. */
+/* Returns false if a service outside this stack depends on one of `names` and blocks its removal. */
 static bool may_remove(const struct catalog *c, const struct authority_subject *who,
                        struct bytes stack, struct stack_names names, struct arena *mem,
                        struct buf *why)

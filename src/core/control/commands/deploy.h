@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_DEPLOY_H
 #define KITH_CONTROL_DEPLOY_H
 /*
- * The handling of stacks in an apply. A deploy is an apply with a deployment, so it is one command that takes effect
- * entirely or not at all. Service files with `stack:` take the same path without a deployment.
+ * `kith deploy` and `kith down`. A stack is a named group of services that are deployed together, like a Compose
+ * project. A deploy is an apply request whose `deployment` field describes the stack, so it is one command that takes
+ * effect entirely or not at all. Every other apply takes the same path without that field.
  *
  * deploy_prepare() checks ownership and completes the specifications, without writing anything. The plan of `kith
  * deploy` stops there.
@@ -12,8 +13,8 @@
 #include "core/control/stacks/bundles.h"
 #include "core/control/stacks/stack_rows.h"
 
-/* A stack is a named group of services that are deployed together. A bundle holds a service's environment, arguments
- * and secrets, and is sealed (encrypted) with the stack's key. */
+/* A prepared apply. A bundle holds a service's environment, arguments and secrets, and is sealed (encrypted) with
+ * the stack's key. */
 struct deploy {
     struct apply request;     /* with the stacks' ids, data names and sealed bundles filled in */
     struct stack_row *stacks; /* The rows to write; the deployment's stack is first. */

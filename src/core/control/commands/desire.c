@@ -81,7 +81,8 @@ static void remove_duplicates(struct draft *cmd, struct bytes name)
          duplicate = next) {
         desire_remove_now(cmd, duplicate);
         next = find_duplicate(c, name);
-        if (next == duplicate) /* nothing can be deleted while the clock is ahead */
+        /* The deletion failed, as it does while this host's clock is ahead. */
+        if (next == duplicate)
             break;
     }
 }

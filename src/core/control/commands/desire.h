@@ -1,17 +1,18 @@
 #ifndef KITH_CONTROL_DESIRE_H
 #define KITH_CONTROL_DESIRE_H
 /*
- * The desired state of a service: its creation, `kith stop` and `kith rm`.
+ * Commands that set the desired state of a service (running, stopped or removed): its creation, `kith stop` and `kith
+ * rm`.
  *
- * The coordinator deletes a removed service when none of its instances runs (placement/removal.h). With `force`, the
- * host that receives the command deletes the rows immediately, so it depends on no other host and on nothing in these
- * rows; the instances stop when their hosts receive the change. With `purge`, the data is dropped as by `kith data
- * --remove`, each directory once its instance has exited.
+ * A removed service is deleted by its coordinator, the host that schedules it, when none of its instances runs
+ * (placement/removal.h). With `force`, the host that receives the command deletes the rows immediately, which depends
+ * on no other host and on nothing in these rows; the instances stop when their hosts receive the change. With `purge`,
+ * the data is dropped as by `kith data --remove`, each directory once its instance has exited.
  */
 #include "core/control/commands/draft.h"
 
-/* Returns a restart stamp that is later than the service's. It derives from the command id, so every host computes
- * the same value. */
+/* Returns a higher value for service_row.restart_stamp, which restarts the service's instances. The value derives
+ * from the command id, so every host computes the same. */
 uint64_t desire_next_restart_stamp(const struct draft *cmd, const struct service *s);
 void desire_set_state(struct draft *cmd, const struct ulid *id, enum desired desired);
 void desire_create_service(struct draft *cmd, const struct service_spec *spec,

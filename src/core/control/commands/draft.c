@@ -259,6 +259,7 @@ static void respond_changed(struct draft *cmd, struct bytes text)
     struct buf out = {0};
 
     changed_encode(&out, &reply);
+    /* A deliberate bug that tests can enable (plant.h). */
     if (PLANTED(PLANT_REPLY_BEFORE_STORE)) {
         turn_reply(cmd->turn, cmd->in, WIRE_CHANGED, buf_bytes(&out), 0);
     } else {
@@ -327,6 +328,7 @@ bool draft_find_verdict(const struct state *state, const struct ulid *id, struct
 
     for (const struct row *row = state_first(state, TABLE_ID_COMMAND_EVENT, all); row;
          row = state_next(state, row, all)) {
+        /* The key is a node id (16 bytes), a command id (16) and an event number (4). */
         if (row->key.len != 36 || memcmp(row->key.data + 16, id->b, sizeof(id->b)) != 0)
             continue;
         if (!command_event_row_decode(ret, row->value, mem, &err) &&

@@ -1,8 +1,11 @@
 #ifndef KITH_CONTROL_DRAFT_H
 #define KITH_CONTROL_DRAFT_H
 /*
- * A draft is a command during its execution: its record, and the rows that it writes. Rows are written only after
- * validation is complete, and are stored together in one batch.
+ * A command transaction: the state of one command (command.h) while this host handles its request.
+ *
+ * A handler calls cmd_txn_begin() and cmd_txn_admit(), validates the request, writes rows with cmd_txn_put_*(), and
+ * responds with cmd_txn_accept() or cmd_txn_reject(). There is no rollback, so rows are written only after validation
+ * is complete. They reach the disk together. cmd_txn_deinit() frees the transaction's memory.
  */
 #include "core/control/commands/altered.h"
 #include "core/control/commands/command.h"
@@ -20,7 +23,8 @@ struct draft {
     struct turn *turn;
     const struct incoming *in;
     struct ulid id, trace;
-    struct ulid snapshot; /* Stored in the spec_row of the version that the command writes. */
+    /* The volume snapshot that `kith rollback --with-data` restores. Stored with the new version. */
+    struct ulid snapshot;
     enum command_kind kind;
     struct ack ack;
     struct command_meta meta;
@@ -59,13 +63,14 @@ bool draft_find_verdict(const struct state *state, const struct ulid *id, struct
 /* Returns false if the command must not be executed. Either this host cannot write now or the id is already known,
  * and the response has been sent; or cmd->meta requests a skip, which has been recorded. */
 bool draft_admit(struct draft *cmd);
-/* Whether the service belongs to a realm that is active in another cluster (catalog/realm_rows.h), and must be
- * changed there. If so, explains that in cmd->text. */
+/* Whether this cluster has only a standby copy of the service, which must be changed in the active cluster
+ * (catalog/realm_rows.h). If so, explains that in cmd->text. */
 bool draft_is_standby_service(struct draft *cmd, struct bytes service);
 /* Write the command and its history, and respond once they are stored. */
 void draft_accept(struct draft *cmd);
 void draft_reject(struct draft *cmd, struct bytes service);
-/* Writes an event of this host to a command's history. */
+/* Adds an event to a command's history. Events are numbered per host: 0 is the proposal, 1 the acceptance or
+ * rejection, and 2 the outcome. */
 void draft_write_event(struct context *c, struct turn *t, const struct ulid *command,
                        uint32_t number, enum command_state state, struct bytes why);
 

@@ -1,12 +1,12 @@
 #ifndef KITH_CONTROL_DRY_RUN_H
 #define KITH_CONTROL_DRY_RUN_H
 /*
- * Executes the commands of a batch on a copy of the registry, with the same code as all commands but without any
- * effect. Their writes are discarded if the batch is only validated, and become a decision (decision.h) if it is
- * executed.
+ * Executes the steps of a batch (a group of commands) on a copy of the replicated state, with the same code as all
+ * commands but without any effect. The writes are discarded if the batch is only validated, and are proposed for
+ * consensus (decision.h) if it is executed.
  *
- * The copy has the definitions of all services, but slots and instances only for the services that the commands name.
- * So its cost grows with the number of services, not of instances.
+ * The copy has the definitions of all services, but placements and instances only for the services that the commands
+ * name. So its cost grows with the number of services, not of instances.
  */
 #include "core/control/commands/command.h"
 #include "core/wire/gen/batch.h"

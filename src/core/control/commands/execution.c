@@ -21,11 +21,13 @@
 /* A failure found in a dry run that is then discarded. The second attempt records it before any other step starts. */
 struct early_failure {
     bool found;
-    uint32_t step; /* steps_n stands for the undo. */
+    uint32_t step; /* Index of the failed step, or the batch's steps_n if the undo failed. */
     enum command_state state;
     struct bytes why;
 };
 
+/* One attempt to compute the next decision for a batch. `step_states` holds values of enum command_state, in which
+ * every state above COMMAND_STATE_DONE is a failure. */
 struct execution {
     const struct context *context;
     struct turn *turn;
@@ -297,7 +299,8 @@ static void finish_batch(struct execution *x, const struct early_failure *known)
     uint32_t started = count_started(x);
     struct buf text = {0};
 
-    /* A higher major, so that the deletion also wins if a partitioned host accepts the same batch later. */
+    /* Uses a higher major version, so that the deletion also wins if a partitioned host accepts the same batch
+     * later. */
     (void)state_delete(ensure_dry_run(x)->turn.state, TABLE_ID_BATCH, ulid_bytes(&x->batch->id),
                        /* major= */ 1);
     if (first_failure(x) == x->batch->steps_n) {

@@ -18,7 +18,8 @@
 
 struct control;
 
-/* Proposes the successor of `last`. Returns false if there is nothing to decide about this batch now. */
+/* Advances the batch, a group of commands called steps, and proposes the resulting writes as the decision after
+ * `last` (decision.h). Returns false if there is nothing to decide about this batch now. */
 bool execution_propose(struct control *c, struct turn *t, const struct decision_row *last,
                        const struct ulid *batch);
 

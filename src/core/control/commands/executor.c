@@ -41,6 +41,7 @@ static uint32_t list_open_batches(const struct state *state, const struct decisi
         memcpy(ret[n].b, row.key.data, sizeof(ret[n].b));
         const struct batch_progress *p = decision_progress(last, &ret[n]);
 
+        /* A finished batch has no step states. */
         n += !p || p->states.len;
     }
     return n;
@@ -62,6 +63,7 @@ static bool propose_next(struct control *c, struct turn *t, const struct decisio
             return true;
         }
     }
+    /* A decision with records is always followed by another one: see decision.h. */
     if (last->records_n)
         decision_propose(&c->store, &c->context, t, last, /* progress= */ NULL, NULL, 0);
     return last->records_n > 0;

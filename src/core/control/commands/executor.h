@@ -1,13 +1,13 @@
 #ifndef KITH_CONTROL_EXECUTOR_H
 #define KITH_CONTROL_EXECUTOR_H
 /*
- * Which host executes batches, and when. The executor is the first live voter by rendezvous hashing, which is also the
- * proposer for keys. When it is lost, the next one takes over without a message, since all state is in the rows
- * (decision.h). There is one executor for all batches, so only one of several commands that expect the same version
- * takes effect.
+ * Selects the executor, the one host that runs batches (groups of commands), and schedules its work. The executor is
+ * the first live voter by rendezvous hashing, which is also the Paxos proposer of the KV store. When that host is lost,
+ * the next voter takes over without a message, since all state is replicated (decision.h). There is one executor for
+ * all batches, so only one of several commands that expect the same version takes effect.
  *
- * It decides about one batch at a time (execution.h), and only with a majority. A host that has just started or
- * reconnected first waits to receive the other hosts' state.
+ * The executor advances one batch at a time (batch_advance.h), and only with a majority. A host that has just started
+ * or reconnected first waits to receive the other hosts' state.
  */
 #include "core/state/state.h"
 #include "core/state/turn.h"

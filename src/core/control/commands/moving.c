@@ -42,6 +42,8 @@ struct slot_move {
     struct bytes why; /* Empty if a user requested the move. */
 };
 
+/* Fills in the requested slot, its placement and its data. If the slot cannot be moved, rejects the command and
+ * returns false. */
 static bool find_slot(struct draft *cmd, const struct change *request, struct slot_move *m)
 {
     uint32_t wanted =
@@ -268,7 +270,8 @@ void moving_execute_move(struct draft *cmd, const struct change *request)
 
 /* ---- draining a host ---- */
 
-/* Counts the movable slots on the host, and adds their services to the command. */
+/* Counts the movable slots on the host, and adds their services to the command. Slots of SLOT_NODE_LEN belong to
+ * services that run on every host, and never move. */
 static uint32_t count_slots(struct draft *cmd, const struct ulid *node)
 {
     struct service *s;

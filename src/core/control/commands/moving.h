@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_MOVING_H
 #define KITH_CONTROL_MOVING_H
 /*
- * The commands move, drain and undrain. A move is recorded as a request in the slot's placement, and a drain as a row
- * of table cluster (relocation.h). The coordinator and the two hosts decide the rest
- * (core/control/host/slot_handover.h).
+ * `kith move`, which moves one slot (replica) of a service to another host, and `kith drain` and `kith undrain`. These
+ * commands only record the request: a move in the slot's placement row, and a drain as a row of table cluster
+ * (relocation.h). The service's coordinator and the two hosts carry it out (core/control/host/slot_handover.h).
  */
 #include "core/control/commands/draft.h"
 #include "core/control/placement/balance.h"

@@ -46,6 +46,7 @@ static void put_request_row(struct draft *cmd, const char *prefix, const struct 
 
 /* ---- data ---- */
 
+/* Finds the row of a data directory, or returns NULL. Its key is a node id and a lineage, 16 bytes each. */
 static const struct row *find_data(const struct catalog *c, const struct turn *t,
                                    struct bytes service, const struct ulid *lineage,
                                    struct data_row *decoded, struct ulid *ret_node,

@@ -91,6 +91,7 @@ static bool validate_realms(struct draft *cmd, const struct service *s, struct b
     return true;
 }
 
+/* Refuses a rename that would bypass a role's restriction on the old or the new name. */
 static bool validate_roles(struct draft *cmd, const struct service *s, struct bytes name)
 {
     struct authority_verdict verdict;

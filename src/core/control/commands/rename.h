@@ -1,10 +1,11 @@
 #ifndef KITH_CONTROL_RENAME_H
 #define KITH_CONTROL_RENAME_H
 /*
- * `kith rename` and its effects. A renamed service keeps its ULID, its instances, its data and its previous names,
- * under which other services still find it (catalog/references.h).
+ * `kith rename` and `kith registry migrate`. A renamed service keeps its ULID, its instances, its data and its previous
+ * names, under which other services still find it (catalog/references.h).
  *
- * The command is refused for services that others trust by name: those in a realm, and those listed under `allow:`.
+ * A rename is refused if others trust the service by name: if it is shared with another cluster in a realm, or listed
+ * under the `allow:` of a mesh service.
  */
 #include "core/control/commands/draft.h"
 
@@ -19,7 +20,7 @@ bool rename_is_name_free(struct draft *cmd, struct bytes name, const struct serv
 /* Applies each specification that refers to a previous name again, with the current name. Sends the response. */
 void rename_migrate(struct draft *cmd);
 
-/* In `to.number` of a rename's alteration: the service never had this name before. */
+/* A flag in `to.number` of a rename's undo record: the service never had this name before. */
 #define RENAME_NEW_NAME 1u
 
 /* Returns a copy in mem that refers to services by their current names. The copy may exceed the wire format's

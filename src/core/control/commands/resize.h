@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_RESIZE_H
 #define KITH_CONTROL_RESIZE_H
 /*
- * The resources that one instance reserves: `resources.cpu` and `.memory` of its service, which placement uses. A
- * change creates a version of the service that differs in nothing else, so nothing restarts.
+ * Vertical scaling: changes the resources that each instance reserves, `resources.cpu` and `.memory` of its service,
+ * which the scheduler uses. A change creates a version of the service that differs in nothing else, so nothing
+ * restarts.
  *
  * A service whose file sets bounds (`scale: {cpu: ..., memory: ...}`) keeps the size that was derived from its usage,
  * also when the file is applied again or the service is rolled back.

@@ -24,8 +24,8 @@ enum value_state { VALUE_AS_SET, VALUE_REVERTED, VALUE_CHANGED };
 
 /* ---- collecting the changes ---- */
 
-/* Adds the command's changes to the list. Returns false, with the reason in the draft's text, if the command cannot
- * be undone. Its row then has the reason in `lasting`. */
+/* Adds the command's changes to the list. Returns false, with the reason in rv->cmd->text, if the command cannot be
+ * undone. */
 static bool collect_changes(struct reverting *rv, const struct command_row *command)
 {
     if (command->lasting.len) {
@@ -259,6 +259,7 @@ static bool may_revert(const struct reverting *rv, const struct alteration *a)
            may_stop_or_remove(rv, s, /* remove= */ false);
 }
 
+/* Whether the dependency graph has no cycle once the previous versions are restored. Always true with `force`. */
 static bool stays_acyclic(const struct reverting *rv)
 {
     struct draft *cmd = rv->draft;
@@ -449,7 +450,7 @@ static void print_skipped(const struct reverting *rv)
         buf_str(text, "; everything else is undone");
 }
 
-/* Returns false, with the reason in the draft's text, if the undo is refused. */
+/* Returns false, with the reason in rv->cmd->text, if the undo is refused. */
 static bool revert_all(struct reverting *rv, const struct command_row *command)
 {
     struct ulid own = draft_derive_id(&rv->draft->meta.cause, DERIVED_UNDO, 0);

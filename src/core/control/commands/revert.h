@@ -1,12 +1,13 @@
 #ifndef KITH_CONTROL_REVERT_H
 #define KITH_CONTROL_REVERT_H
 /*
- * `kith undo COMMAND`: reverts the changes of a command (altered.h), or of all commands of a batch. The undo is a new
+ * `kith undo COMMAND`: reverts the changes of a command, or of all commands of a batch. A command records each change
+ * as a `struct alteration`: one aspect of a service or host, with its old and new value (altered.h). The undo is a new
  * command with the original as its cause, and can itself be undone.
  *
- * It is atomic, and touches only what the command touched. If any of that has changed again since, the undo is refused
- * unless it is forced. Anything that already has its old value is skipped. No user could force the undo that ends a
- * failed batch, so that undo also skips what has changed since.
+ * An undo is atomic, and touches only the values that the command changed. If one of these values has changed again
+ * since, the undo is refused unless it is forced. Values that are already reverted are skipped. No user could force the
+ * automatic undo of a failed batch, so that undo also skips values that have changed since.
  */
 #include "core/control/commands/draft.h"
 

@@ -133,7 +133,8 @@ bool revise_is_acyclic(struct draft *cmd, const struct service_spec *specs, cons
     return ok;
 }
 
-/* The user may not have seen the automatic rollback, so going back further could undo a good version. */
+/* Makes the running version the applied one. The user may not have seen the automatic rollback, so going back
+ * further could undo a good version. */
 static void confirm_rollback(struct draft *cmd, const struct service *s, const struct ulid *applied)
 {
     struct service_row row = s->row;
@@ -154,7 +155,8 @@ static void confirm_rollback(struct draft *cmd, const struct service *s, const s
     draft_put_service(cmd, &id, &row);
 }
 
-/* Another service may have taken a name or port since the previous version released it. */
+/* Claims the specification's ingress names and ports again. Another service may have taken one since the previous
+ * version released it. */
 static bool renew_claims(struct draft *cmd, struct service_spec *spec)
 {
     const struct catalog *c = &cmd->control->context.catalog;

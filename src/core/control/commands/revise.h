@@ -1,8 +1,11 @@
 #ifndef KITH_CONTROL_REVISE_H
 #define KITH_CONTROL_REVISE_H
 /*
- * Gives a service another version: a new specification, or a previous one again. A version that fails is rolled back by
- * core/control/placement/version_check.h.
+ * Creates a new version of an existing service, like a new revision of a Kubernetes Deployment: from a new
+ * specification or, for `kith rollback`, from an earlier one.
+ *
+ * The applied version is the one that a command set last. The running version, service.row.spec, differs from it after
+ * an automatic rollback (core/control/placement/version_check.h).
  */
 #include "core/control/commands/draft.h"
 
@@ -11,8 +14,8 @@ bool revise_specs_equal(const struct service_spec *a, const struct service_spec 
  * user id, and its autoscaled size (resize.h). Lists are shared with `spec`. */
 struct service_spec revise_inherit(struct draft *cmd, const struct service *s,
                                    const struct service_spec *spec);
-/* Whether `spec` equals the service's current specification, apart from those properties. The current specification
- * must be present. */
+/* Whether `spec` equals the service's current specification, apart from the inherited properties. The current
+ * specification must be present. */
 bool revise_matches_current(struct draft *cmd, const struct service *s,
                             const struct service_spec *spec);
 /* Returns the value for service_row.served: 1 + the number of healthy slots, now or before a rollout in progress,
@@ -26,9 +29,9 @@ void revise_service(struct draft *cmd, const struct service *s, const struct ser
  * `with_data` see rollback_data.h. After an automatic rollback, `with_data` applies the running version again. */
 bool revise_roll_back(struct draft *cmd, const struct service *s, const struct ulid *version,
                       bool with_data);
-/* Whether revise_roll_back() would only confirm an automatic rollback, and apply nothing. */
+/* Whether new_version_roll_back() would only confirm an automatic rollback, and apply nothing. */
 bool revise_only_confirms(const struct service *s, const struct ulid *version);
-/* Returns the version that revise_roll_back() would apply otherwise, in cmd->mem, or NULL. */
+/* Returns the specification that new_version_roll_back() would apply otherwise, in cmd->mem, or NULL. */
 const struct service_spec *revise_find_previous(struct draft *cmd, const struct service *s,
                                                 const struct ulid *version);
 

@@ -51,6 +51,7 @@ static bool has_snapshots(const struct service_spec *spec)
     return spec->copies && spec->copies->snapshots;
 }
 
+/* Stores the snapshot's id in *ret. Returns why the data cannot be rolled back, or NULL. */
 static const char *find_obstacle(struct draft *cmd, const struct service *s,
                                  const struct ulid *previous, const struct service_spec *next,
                                  struct ulid *ret)

@@ -188,7 +188,7 @@ static struct wanted_route *list_routes(const struct apply *request, uint32_t *r
     return all;
 }
 
-/* The name of the service that keeps all[k] from getting its route; empty: none does. */
+/* Returns the name of the service that keeps all[k] from getting its route, or an empty string. */
 static struct bytes find_rival(const struct catalog *c, const struct apply *request,
                                const struct wanted_route *all, uint32_t n, uint32_t k)
 {

@@ -1,9 +1,14 @@
 #ifndef KITH_CONTROL_SPEC_CLAIMS_H
 #define KITH_CONTROL_SPEC_CLAIMS_H
 /*
- * The claims that a host records in a specification when it accepts the request: the age of its ingress name
- * (catalog/ingress_claims.h) and published ports (network/port_claims.h), and the services that it names but its author
- * may not run. Hosts use these fields later, when the author's roles are not available.
+ * Adds ownership information to a service's specification when a host accepts it, like a mutating admission controller
+ * in Kubernetes.
+ *
+ * Ingress names (catalog/ingress_claims.h) and published ports (network/port_claims.h) are first come, first served. A
+ * claim is the ULID or timestamp that records when a service first requested one, and the oldest claim wins a conflict.
+ *
+ * The specification also records which of the services that it refers to are foreign, meaning that its author may not
+ * run them. Hosts use these fields later, when the author's roles are not available.
  */
 #include "core/control/commands/validate.h"
 #include "core/state/turn.h"
@@ -26,7 +31,7 @@ const struct service_spec *spec_claims_apply(struct spec_claims *claims,
 bool spec_claims_validate(const struct catalog *c, const struct apply *request,
                           struct validate_error *err);
 
-/* The specification with this name in the request; NULL: there is none. */
+/* Returns the request's specification with this name, or NULL. */
 const struct service_spec *spec_claims_find_spec(const struct apply *request, struct bytes name);
 
 #endif

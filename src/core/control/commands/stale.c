@@ -252,7 +252,8 @@ void stale_walk(const struct context *c, const struct turn *t, stale_fn *found, 
     walk_table(&s, TABLE_ID_SERVICE, check_service);
     walk_table(&s, TABLE_ID_DATA, check_data);
     walk_table(&s, TABLE_ID_NAME, check_name);
-    /* Specifications first: a bad version would count as good if its verdict were deleted before it. */
+    /* Specifications first: table version marks failed versions, and a specification without that mark would count
+     * as good. */
     walk_table(&s, TABLE_ID_SPEC, check_version);
     walk_table(&s, TABLE_ID_VERSION, check_version);
     walk_table(&s, TABLE_ID_COUNT, check_orphaned_row);

@@ -24,7 +24,7 @@ struct stale { /* Valid only during the callback. */
     const struct row *row;
     struct bytes subject;
     const char *why;
-    const char *remedy; /* The command that removes the row; NULL if stale_collect() does. */
+    const char *remedy; /* The command that removes the row; NULL if stale_rows_collect() does. */
 };
 
 typedef void stale_fn(void *arg, const struct stale *item);

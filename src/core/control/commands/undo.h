@@ -1,11 +1,12 @@
 #ifndef KITH_CONTROL_UNDO_H
 #define KITH_CONTROL_UNDO_H
 /*
- * Shows and restores values that were overwritten by concurrent writes (state_conflicts()).
+ * `kith conflicts`, and `kith undo` of a conflict. When two hosts write the same row concurrently, one value wins the
+ * merge, and the losing value is kept as a conflict (state_conflicts()).
  *
- * Counts and services can be restored: an ordinary command writes the losing value again. Other conflicts are only
- * shown: specifications and commands are immutable, a name goes to the service with the lowest id, and admissions and
- * cluster settings have their own commands.
+ * Replica counts and service rows can be restored: an ordinary command writes the losing value again. Other conflicts
+ * are only shown: specifications and commands are immutable, a name goes to the service with the lowest id, and
+ * admissions and cluster settings have their own commands.
  */
 #include "core/control/commands/draft.h"
 

@@ -347,6 +347,8 @@ bool validate_cycles(const struct catalog *c, const struct apply *request, const
 
         for (uint32_t j = 0; ok && j < spec->needs_n; j++) {
             const struct ulid *to = find_id(c, request, ids, spec->needs[j]);
+            /* The graph excludes an edge that would close a cycle. Ranking the new edge last makes it the excluded
+             * one. */
             struct graph_rank last = {.major = UINT64_MAX, .minor = UINT64_MAX, .id = ids[k]};
 
             if (to && ulid_equal(to, &ids[k]))

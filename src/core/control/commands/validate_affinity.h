@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_VALIDATE_AFFINITY_H
 #define KITH_CONTROL_VALIDATE_AFFINITY_H
 /*
- * Checks that place.with and place.not_with can be satisfied by a cluster of any size. Services that are tied to one
- * host must not have anti-affinity with each other, require conflicting tags, or wait for each other in a cycle.
+ * Checks that affinity (place.with) and anti-affinity (place.not_with) rules can be satisfied at all, however large the
+ * cluster. Services that are tied to one host must not have anti-affinity with each other, require conflicting tags, or
+ * wait for each other in a cycle.
  */
 #include "core/control/commands/validate.h"
 

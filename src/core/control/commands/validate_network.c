@@ -252,6 +252,8 @@ bool validate_network(const struct catalog *c, const struct apply *request,
            validate_against_others(c, request, spec, why);
 }
 
+/* Checks the published ports against the listening sockets that one host reports. Ports that the service already
+ * uses in `current` (may be NULL) are exempt. */
 static bool validate_against_host(const struct catalog *c, const struct host_claim *host,
                                   const struct service_spec *spec,
                                   const struct service_spec *before, struct buf *why)

@@ -3,6 +3,7 @@
 #include "lib/base/backup_target.h"
 #include "lib/base/name_syntax.h"
 
+/* For a secret that is not an environment variable, callers pass the placeholder variable "_". */
 static bool validate_secret_use(const struct state *state, const struct secret_use *use,
                                 struct buf *why)
 {

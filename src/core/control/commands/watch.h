@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_WATCH_H
 #define KITH_CONTROL_WATCH_H
 /*
- * Tracks commands until they take effect. The host that accepted a command watches until every service that it names
- * reaches its desired state or is rolled back, and records that in the command's history. Beyond WATCH_MAX, the oldest
- * are no longer watched. If that host is lost, the first of the others by rendezvous hashing of the command takes over.
+ * Tracks accepted commands until they take effect, much like `kubectl rollout status`. The host that accepted a command
+ * waits until every affected service reaches its desired state or is rolled back, and records the outcome in the
+ * command's history. If that host is lost, another takes over, chosen by rendezvous hashing of the command id. Beyond
+ * CMD_TRACKER_MAX commands, the oldest are no longer tracked.
  */
 #include "core/control/catalog/catalog.h"
 #include "core/state/turn.h"
@@ -28,7 +29,7 @@ struct watch { /* A zeroed struct is valid and empty. */
 void watch_deinit(struct watch *w);
 void watch_add(struct watch *w,
                const struct watched_command *command); /* Copies the list of services. */
-/* Records the outcome of commands that have taken effect or failed, and stops watching them. */
+/* Records the outcome of commands that have taken effect or failed, and stops tracking them. */
 void watch_reconcile(struct watch *watch, struct context *c, struct turn *t);
 /* Takes over the unfinished commands of `node`: a lost host, or this host after a restart. */
 void watch_take_over(struct watch *watch, const struct context *c, const struct turn *t,

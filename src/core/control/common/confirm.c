@@ -23,6 +23,7 @@ struct confirmer { /* One member's progress. */
     kith_time sent_us; /* KITH_NEVER if nothing was sent yet. */
 };
 
+/* One command whose response waits for acknowledgements from other hosts. */
 struct confirmation {
     uint64_t first_id; /* Correlation id of the first part; the others are consecutive. */
     struct ack ack;
@@ -91,6 +92,7 @@ void confirm_add_prefix(struct confirm_rows *r, const struct turn *t, enum table
         add_record(r, row->record);
 }
 
+/* An entry of the set that detects records that were already added. */
 struct gathered {
     struct bytes record;
     TREE_ENTRY(gathered) by_record;

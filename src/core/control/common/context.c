@@ -40,6 +40,8 @@ static void on_halt_row(struct context *c, struct turn *t, const struct row *row
     arena_deinit(&mem);
 }
 
+/* Records the instance whose row the catalog has just applied, if its process exited without being stopped. Ignores
+ * jobs. */
 static void record_exit(struct recent_exits *e, const struct catalog *c)
 {
     const struct instance *i = c->last_instance;

@@ -1,9 +1,12 @@
 #ifndef KITH_CONTROL_CONTEXT_H
 #define KITH_CONTROL_CONTEXT_H
 /*
- * The state that all parts of control share: the catalog (the decoded rows about services), this host's identity, and
- * whether it should keep running. Rows written through the context update the catalog immediately. A part's functions
- * take the part's own state, this context, and the turn (the inputs and outputs for handling one event).
+ * The state that all modules of the control plane (control.h) share: the catalog, this host's identity, and whether the
+ * host should keep running. The catalog is the decoded view of the replicated rows about services, like an informer
+ * cache in Kubernetes. Rows written through the context update the catalog immediately.
+ *
+ * A module's functions take the module's own state, this context, and the turn (the inputs and outputs for handling one
+ * event).
  */
 #include "core/auth/bearer.h"
 #include "core/auth/rolebook.h"
@@ -35,9 +38,10 @@ struct context {
     struct audit *audit;         /* This host's audit log (audit/audit.h). */
     struct mesh_addresses *mesh; /* The mesh addresses of services on this host. */
     struct network *network;     /* this host's part in the private networks (network/network.h) */
-    struct key32 bus;            /* bus_keys_derive() of the key ring's secret; zero until known. */
-    bool mesh_check_due;         /* Check now whether the mesh is in use, and check its CAs. */
-    struct rolebook rolebook;    /* Roles and their permissions. */
+    /* The key of the message bus: bus_keys_derive() of the key ring's secret. Zero until known. */
+    struct key32 bus;
+    bool mesh_check_due;              /* Check now whether the mesh is in use, and check its CAs. */
+    struct rolebook rolebook;         /* Roles and their permissions. */
     struct bearer_origin token_scope; /* Identifies this cluster in tokens. */
     struct key32 token_scope_ring;    /* The ring secret that `token_scope` was derived from. */
     struct key32 token_key;           /* This host's key for deriving its instances' tokens. */
@@ -50,9 +54,9 @@ struct context {
     kith_time started_us;
     int64_t started_ms;  /* wall clock */
     bool has_reconciled; /* Control has reconciled at least once since the start. */
-    bool caught_up;      /* see control_on_caught_up() */
+    bool caught_up; /* This host has received the rows that it missed while its daemon was down. */
     bool leaving;
-    kith_time leaving_us; /* When `leaving` was set. */
+    kith_time leaving_us; /* When this host started to leave the cluster. */
     bool halting; /* The cluster is stopping: the halt row is newer than this daemon's start. */
     bool dirty;   /* Something changed since control last reconciled. */
     /* Like `dirty`, but also for changes that do not affect this host: see context_on_row(). */
@@ -60,8 +64,8 @@ struct context {
     bool kv_dirty; /* Only the consensus on KV keys needs to be reconciled. */
     bool
         locals_steady; /* The local instances depend only on their own slots and services (host.h). */
-    kith_time deadline_us;    /* Next deadline of all parts except the consensus on keys. */
-    kith_time kv_deadline_us; /* Next deadline of the consensus on keys. */
+    kith_time deadline_us;    /* Next deadline of all modules except the KV store's consensus. */
+    kith_time kv_deadline_us; /* Next deadline of the KV store's consensus. */
     kith_time wall_offset_us, boot_offset_us; /* Offsets from the monotonic clock. */
     uint64_t last_transfer_id; /* The last id of an effect that completes with EVENT_DATA_MOVED. */
     struct drains drains;      /* Hosts that are excluded from placement. */
@@ -70,7 +74,7 @@ struct context {
     struct recent_exits exits;
     struct quarantines quarantines; /* Hosts that placement uses only as a last resort. */
     struct zones zones;             /* Time zones of jobs. */
-    struct confirms confirms;       /* commands that wait for other peers */
+    struct confirms confirms;       /* Commands that wait for acknowledgements from other hosts. */
     struct control_counts counts;
 };
 
@@ -79,7 +83,8 @@ void context_deinit(struct context *c);
 /* Updates `token_scope`. Call it when the cluster id or the key ring may have changed. */
 void context_update_token_scope(struct context *c, const struct turn *t);
 
-/* Writes a row and updates the catalog. An unchanged value is not written again. Returns as state_put(). */
+/* Writes a row and updates the catalog. An unchanged value is not written again. `major`, the most significant part
+ * of the row's version, and the result are as for state_put(). */
 int context_put(struct context *c, struct turn *t, enum table_id table, struct bytes key,
                 struct bytes value, uint64_t major);
 /* As state_replace(), and updates the catalog. */
@@ -89,7 +94,7 @@ int context_replace(struct context *c, struct turn *t, enum table_id table, stru
 int context_delete(struct context *c, struct turn *t, enum table_id table, struct bytes key,
                    uint64_t major);
 /* Applies a changed row, local or replicated, to the catalog. Most rows of a large service concern other hosts.
- * While `locals_steady` is set, these set only `dirty_elsewhere`. */
+ * While `instances_steady` is set, such rows set only `cluster_dirty`. */
 void context_on_row(struct context *c, struct turn *t, const struct row *row);
 /* Whether the wall clock was stepped or the host was suspended since this last returned true. Deadlines based on
  * those clocks must then be recomputed. */

@@ -1,17 +1,17 @@
 #ifndef KITH_CONTROL_HOSTADDR_H
 #define KITH_CONTROL_HOSTADDR_H
 /*
- * This host's addresses for its services: the one that they bind, and the one at which other hosts reach them. The two
- * are the same unless the host is behind NAT and does not have the latter; then services bind the address that the
- * daemon binds. Both may change at the next start (rebind.h).
+ * This host's addresses for its services: the bind address, and the advertised address at which other hosts reach them.
+ * The two are the same unless the host is behind NAT, where no interface has the advertised address; then services bind
+ * the address that the daemon binds. Both may change at the next start (rebind.h).
  */
 #include "core/wire/event.h"
 #include "lib/base/bytes.h"
 
 struct hostaddr {
     char *advertised; /* The address that other hosts use. */
-    char *bind;       /* ${addr}; may be a wildcard */
-    char *name;       /* The host name; may be empty. */
+    char *bind; /* The address that services bind, and the value of ${addr}. May be a wildcard. */
+    char *name; /* The host name; may be empty. */
     struct bytes *interfaces;
     uint32_t interfaces_n;
 };

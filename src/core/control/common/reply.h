@@ -1,6 +1,6 @@
 #ifndef KITH_CONTROL_REPLY_H
 #define KITH_CONTROL_REPLY_H
-/* Sends responses that are more than a line of text, immediately or in a later step. */
+/* Helpers for responding to a request, immediately or while handling a later event. */
 #include "core/state/turn.h"
 
 /* Sends a response. If it does not fit into a frame, sends an error that suggests a narrower request. */
@@ -14,7 +14,7 @@ void reply_malformed(struct turn *t, const struct incoming *in, const struct wir
 
 /* ---- deferred responses ---- */
 
-/* A client that gets its response in a later step. */
+/* A client that waits for a deferred response. `route` identifies its connection, and `correlation` its request. */
 
 struct waiter {
     uint64_t route, correlation;

@@ -2,7 +2,7 @@
 #define KITH_CONTROL_ZONES_H
 /*
  * A cache of the time zones that jobs use, from this host's tzdata. A zone is read on first use, and again after
- * ZONES_REFRESH, since time zone rules change.
+ * TZ_CACHE_REFRESH, since time zone rules change.
  */
 #include "core/state/turn.h"
 #include "lib/calendar/tz.h"

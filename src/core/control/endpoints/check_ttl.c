@@ -10,7 +10,7 @@
 
 struct check_ttl_entry {
     TREE_ENTRY(check_ttl_entry) by_id, by_time;
-    kith_time at_us; /* KITH_NEVER if the entry is not in `times`. */
+    kith_time at_us; /* KITH_NEVER if the entry is not in `deadlines`. */
     struct ulid registration;
     uint32_t timeout_ms; /* The TTL or reap time from which at_us was computed. */
     bool critical;

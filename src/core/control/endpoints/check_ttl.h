@@ -28,8 +28,8 @@ struct check_ttl { /* A zeroed struct is valid and empty. */
 
 void check_ttl_deinit(struct check_ttl *ttl);
 
-/* Updates the timers after a local registration changed from `was` to `now`. Either may be NULL. Unchanged checks
- * keep their deadlines. */
+/* Updates the timers after a local registration changed. Either row may be NULL. Unchanged checks keep their
+ * deadlines. */
 void check_ttl_update(struct endpoint_set *ep, struct context *c, const struct turn *t,
                       const struct ulid *registration, const struct registration_row *was,
                       const struct registration_row *now);

@@ -1,19 +1,22 @@
 #ifndef KITH_CONTROL_CHECKLIST_H
 #define KITH_CONTROL_CHECKLIST_H
 /*
- * The checks of a registration as one list, for both forms of its row. Most registrations have at most one check: then
- * the row's `health`, `output`, `keep`, `ttl_ms` and `reap_ms` describe it, and it is named after the registration.
- * Otherwise the row has a list, and its health and output are those of the worst check, so code that only needs the
- * endpoint's health can ignore the list. A TTL without `keep` belongs to the registration, not to a check.
+ * Presents the health checks of a registration (an endpoint that a client registered) as one list, whichever of two
+ * forms its row has.
  *
- * Pure. All that is returned is in `mem` or borrowed from the row.
+ * Most registrations have at most one check, and use the plain form: the row's `health`, `output`, `keep`, `ttl_ms` and
+ * `reap_ms` describe the check, which is named after the registration. Otherwise the row has a list, and the row's
+ * health and output are those of the worst check, so code that only needs the endpoint's health can ignore the list. A
+ * TTL without `keep` belongs to the registration, not to a check.
+ *
+ * No I/O. Results are allocated in `mem` or borrowed from the row.
  */
 #include "core/wire/gen/service.h"
 #include "lib/base/arena.h"
 
 #define CHECKLIST_MAX  ((uint32_t)REGISTRATION_ROW_CHECKS_MAX_ITEMS)
 #define CHECKLIST_FULL "a registration has up to 16 checks"
-/* This prefix and the registration's name form the ID of its own check, as in Consul. */
+/* This prefix and the registration's name form the default ID of its check, as in Consul. */
 #define CHECKLIST_OWN_PREFIX "service:"
 
 /* A row with `keep` becomes critical, instead of being deleted, when its TTL expires. A check's `plan` tells this
@@ -23,7 +26,7 @@ struct checklist {
     uint32_t n;
 };
 
-/* Returns the ID of the registration's own check. */
+/* Returns the default check ID of the registration with this name. */
 struct bytes checklist_own_id(struct bytes name, struct arena *mem);
 
 /* Whether the row's scalar fields describe its check completely, which is the common case. */

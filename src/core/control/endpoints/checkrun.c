@@ -15,7 +15,7 @@
 
 struct checkrun_entry {
     TREE_ENTRY(checkrun_entry) by_id, by_time;
-    /* The next run, or when the pending result counts as lost. KITH_NEVER if not in `times`. */
+    /* The next run, or when the pending result counts as lost. KITH_NEVER if not in `deadlines`. */
     kith_time at_us;
     kith_time last_due_us; /* Scheduled time of the last run. */
     kith_time written_us;
@@ -113,6 +113,7 @@ static void add_entry(struct endpoint_set *ep, struct context *c, const struct t
     e->alias = check->plan->kind == RUN_KIND_ALIAS;
     e->at_us = KITH_NEVER;
     ep->run.aliases += e->alias;
+    /* At startup, spread the first runs over the interval. */
     if (!c->has_reconciled)
         first_us += (kith_time)(hash64(e->id) % e->every_ms) * KITH_MS;
     e->last_due_us = first_us - e->every_ms * KITH_MS;

@@ -1,17 +1,20 @@
 #ifndef KITH_CONTROL_CHECKRUN_H
 #define KITH_CONTROL_CHECKRUN_H
 /*
- * Runs the checks of this host's registrations that have a plan (endpoint_check.plan). It schedules each check, has it
- * run (EFFECT_CHECK), and interprets the results: passing after `pass` consecutive successes, critical after `fail`
- * failures. The row is written when the check's health changes. Its output is written with that, or after
- * CHECKRUN_OUTPUT_SYNC.
+ * Runs the active health checks (HTTP, TCP, gRPC, script) of this host's registrations, as a Consul agent does. A
+ * registration is an endpoint that a client registered. A check's plan is its definition: kind, target, interval and
+ * thresholds.
  *
- * An alias mirrors the registration that it names, and that one's host. It is evaluated when either changes, and runs
- * nothing.
+ * This module schedules each check, has it run (EFFECT_CHECK), and interprets the results: passing after `pass`
+ * consecutive successes, critical after `fail` failures. The registration's row is written when the check's health
+ * changes. If only the output changes, the write waits for CHECKRUN_OUTPUT_SYNC.
  *
- * Only a host's own user can have programs run, and a check can target only the registration's own host, unless the
- * daemon was started with `--check-scripts` and `--check-other-hosts`: the permission to register services must not
- * grant more than that. Both rules are checked at registration, and again at each run.
+ * An alias check runs nothing: it mirrors the health of another registration and of that registration's host, and is
+ * evaluated when either changes.
+ *
+ * Script checks need `--check-scripts`, and a target other than the registration's own host needs
+ * `--check-other-hosts`, because the permission to register services must not grant either. Both rules are checked at
+ * registration, and again at each run.
  *
  * A check is due `every_ms` after it was last due, however long it takes, but never overlaps with itself. After the
  * daemon starts, the checks are spread over their intervals.
@@ -29,8 +32,6 @@
 #define CHECKRUN_RESULT_GRACE                                                                      \
     (5 * KITH_SEC) /* After the timeout plus this, the result counts as lost. */
 
-/* A registration is an endpoint that a client registered with this host. A check's plan is its definition: kind,
- * target, interval and thresholds. */
 struct checkrun_entry;
 struct context;
 struct endpoint_set;
@@ -53,8 +54,8 @@ void checkrun_deinit(struct checkrun *r);
 const char *checkrun_validate_plan(const struct endpoint_set *ep, const struct context *c,
                                    const struct check_plan *plan, struct bytes addr);
 
-/* Updates the schedule after a local registration changed from `was` to `now`. Either may be NULL. Unchanged checks
- * keep their schedule. */
+/* Updates the schedule after a local registration changed. Either row may be NULL. Unchanged checks keep their
+ * schedule. */
 void checkrun_update(struct endpoint_set *ep, struct context *c, const struct turn *t,
                      const struct ulid *registration, const struct registration_row *was,
                      const struct registration_row *now);

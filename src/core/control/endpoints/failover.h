@@ -31,7 +31,7 @@ struct endpoint_set;
 struct failover_service;
 struct turn;
 
-struct failover_peer { /* A remote cluster. */
+struct failover_peer { /* A remote cluster that can be a failover target. */
     struct bytes name; /* The name of its bridge, the link to that cluster. */
     uint32_t rtt_us;   /* UINT32_MAX if unknown. */
     uint32_t free;     /* Free CPU in percent, plus 1; 0 if unknown. */
@@ -42,7 +42,7 @@ struct failover {     /* A zeroed struct is valid and empty. */
     struct failover_service *items;
     uint32_t count;
     bool loaded;                 /* `items` reflects the current specifications. */
-    struct arena peers_mem;      /* Holds `peers`. */
+    struct arena peers_mem;      /* Holds `clusters`. */
     struct failover_peer *peers; /* the nearest first */
     uint32_t peers_n;
     bool peers_changed;
@@ -58,7 +58,7 @@ kith_time failover_reconcile(struct endpoint_set *ep, struct context *c, const s
 /* Returns the SERVICE@CLUSTER that replaces a service that is down, in mem; empty if there is none. */
 struct bytes failover_replacement(const struct endpoint_set *ep, const struct context *c,
                                   const struct turn *t, struct bytes service, struct arena *mem);
-/* Likewise for a busy service, whose local endpoints stay in use. */
+/* Returns the SERVICE@CLUSTER that shares the load of a busy service, in mem; empty if there is none. */
 struct bytes failover_overflow(const struct endpoint_set *ep, const struct context *c,
                                const struct turn *t, struct bytes service, struct arena *mem);
 /* Returns what failover_replacement() would if the service were down. */

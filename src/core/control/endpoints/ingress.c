@@ -60,7 +60,7 @@ bool ingress_selects(const struct ingress_settings *s, const struct member *host
     return false;
 }
 
-/* ---- notes ---- */
+/* ---- status rows ---- */
 
 static struct bytes problem_key(const struct ulid *node, struct arena *mem)
 {

@@ -17,12 +17,13 @@
 #define INGRESS_PROBLEM "ingress/problem/" /* Followed by the node id. */
 #define INGRESS_ALL     "all"
 #define INGRESS_NONE    "none"
-#define INGRESS_REPEAT  (5 * KITH_SEC) /* Heartbeat: the mesh thread treats silence as a failure. */
+/* EFFECT_INGRESS is repeated at this interval; the mesh thread treats its absence as a failure. */
+#define INGRESS_REPEAT (5 * KITH_SEC)
 
 struct endpoint_set;
 
 struct ingress {   /* A zeroed struct is valid. */
-    bool upgraded; /* the previous run of this host had a release without the setting */
+    bool upgraded; /* This host previously ran a release without the `hosts` setting. */
     bool has_flag; /* The daemon was started with --ingress. */
     bool manual;   /* This host must write INGRESS_MANUAL. */
     uint64_t sent_hash;
@@ -31,7 +32,7 @@ struct ingress {   /* A zeroed struct is valid. */
 
 /* Call after the stored rows are loaded. */
 void ingress_start(struct ingress *in, const struct context *c, bool has_flag);
-/* Call once a second. `problem` is why a port cannot be opened here, or empty. Sets lookups.ingress. */
+/* Call once a second. `problem` is why a port cannot be opened here, or empty. Sets discovery.ingress_listening. */
 void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
                   struct bytes problem);
 

@@ -1,18 +1,20 @@
 #ifndef KITH_CONTROL_LOOKUPS_H
 #define KITH_CONTROL_LOOKUPS_H
 /*
- * Publishes what the applications of this host read: for each name whose service changed, its healthy endpoints in one
- * EFFECT_LOOKUP, the nearest first. The writer decides whether a row really differs from the published one.
+ * Publishes service discovery data to the applications on this host, comparable to EndpointSlices in Kubernetes.
+ * Applications resolve a name (a lookup) by reading a local table. For each service that changed, this module sends the
+ * healthy endpoints, nearest first, to that table's writer in an EFFECT_LOOKUP. The writer decides whether an entry
+ * really differs from the published one.
  *
  * An endpoint is one port of a healthy instance on a live host, as `kith endpoints` lists them. An instance without
- * ports is listed once, by its address. Unhealthy instances on live hosts are reported separately. The hosts are
- * reported too.
+ * ports is listed once, by its address. Unhealthy instances on live hosts are listed separately. The hosts are
+ * published too.
  *
- * A step handles at most LOOKUPS_BATCH services and as many hosts, so that a large registry does not stall the daemon;
- * the rest is due immediately. The first change after a pause is published immediately. Further changes are delayed by
- * at most LOOKUPS_DELAY, and a service is published once in that time. When more than a batch changes together, as
- * when a host joins and rows arrive in any order, LOOKUPS_FLOOD_DELAY applies instead. Publishing does not wait for the
- * store: a lookup reads this host's own memory.
+ * One effect has at most DISCOVERY_BATCH services and as many hosts, so that a large registry does not stall the
+ * daemon; the rest is due immediately. The first change after a pause is published immediately. Further changes are
+ * delayed by at most DISCOVERY_DELAY, and a service is published once in that time. When more than a batch changes
+ * together, as when a host joins and rows arrive in any order, DISCOVERY_BURST_DELAY applies instead. Publishing does
+ * not wait for the disk: a lookup reads this host's own memory.
  */
 #include "core/control/catalog/lookup_changes.h"
 #include "core/state/turn.h"
@@ -34,9 +36,9 @@ struct lookups {                   /* A zeroed struct is valid, with publishing 
     bool reset;             /* The next effect starts a full publication. */
     bool complete;          /* The full publication is complete. */
     bool ingress;           /* this host listens for requests from outside */
-    bool mesh_used;         /* see host/mesh_use.h */
+    bool mesh_used;         /* This host needs the service mesh: see host/mesh_use.h. */
     kith_time mesh_used_us; /* When the mesh was last in use. */
-    bool allow_pending;     /* Some service's `allow:` is not enforced yet: see lookups_mesh.c. */
+    bool allow_pending;     /* Some service's `allow:` is not enforced yet: see discovery_mesh.c. */
     bool flood;             /* The current changes needed more than one batch. */
     kith_time next_publish_us;
 };

@@ -37,7 +37,8 @@ static bool has_outdated_instance(const struct catalog *c, const struct service 
     return outdated;
 }
 
-/* Whether an allowed caller still has an instance with outdated values, which is going to restart. */
+/* Whether an allowed caller still has an instance that was started with outdated variable values, and is going to
+ * restart. */
 static bool is_allow_pending(const struct catalog *c, const struct service_spec *spec)
 {
     bool waits = false;

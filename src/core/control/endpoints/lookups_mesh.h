@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_LOOKUPS_MESH_H
 #define KITH_CONTROL_LOOKUPS_MESH_H
-/* Adds the mesh configuration of services to the lookup effect, for this host's mesh. */
+/* Adds each service's mesh configuration to the published discovery data (discovery.h), from which this host's proxy
+ * is configured. A service's `allow:` list names the services that may call it. */
 #include "core/control/endpoints/lookups.h"
 #include "core/wire/effect.h"
 

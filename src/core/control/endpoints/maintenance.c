@@ -11,7 +11,7 @@
 
 struct maintenance_mark {
     TREE_ENTRY(maintenance_mark) by_key;
-    struct ulid node, id;         /* A zero id marks the whole host. */
+    struct ulid node, id;         /* A zero id stands for the whole host. */
     struct bytes service, reason; /* owned */
 };
 
@@ -58,7 +58,7 @@ static struct maintenance_mark *find_mark(const struct endpoint_set *ep, const s
 
 /* ---- rows ---- */
 
-/* Schedules the affected lookups for publication. A mark on a whole host may affect any service. */
+/* Schedules the affected services for publication. An entry for a whole host may affect any service. */
 static void touch_lookups(struct endpoint_set *ep, struct context *c,
                           const struct maintenance_mark *mark)
 {
@@ -138,7 +138,7 @@ static struct bytes output_of(struct bytes reason, struct arena *mem)
         arena_printf(mem, "maintenance%s" BYTES_FMT, reason.len ? ": " : "", BYTES_ARG(reason)));
 }
 
-/* Prepends a maintenance check, as Consul does. `registration` is empty if the whole host is marked. */
+/* Prepends a maintenance check, as Consul does. `registration` is empty if the whole host is in maintenance. */
 static void add_check(const struct endpoint_check **list, uint32_t *n, struct bytes registration,
                       struct bytes reason, struct arena *mem)
 {
@@ -183,7 +183,7 @@ void maintenance_apply(const struct endpoint_set *ep, struct lookup_endpoint *e,
                   *reason, mem);
 }
 
-/* ---- this host's marks ---- */
+/* ---- this host's entries ---- */
 
 static int delete_mark_row(struct endpoint_set *ep, struct context *c, struct turn *t,
                            const struct ulid *id)

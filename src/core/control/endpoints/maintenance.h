@@ -1,13 +1,12 @@
 #ifndef KITH_CONTROL_MAINTENANCE_H
 #define KITH_CONTROL_MAINTENANCE_H
 /*
- * Maintenance mode, as in Consul: an instance, a registration or a whole host keeps running but is temporarily not
- * used. A mark is the row of table maintenance that puts one such object into this mode. The object's host writes it,
- * and it is durable and replicated. Every host shows a marked object as critical, so lookups omit it. A mark never
- * starts, stops or places anything. The health that a registrant reports in the meantime applies once the mark is
- * removed.
+ * Maintenance mode, as in Consul: an instance, a registered endpoint or a whole host keeps running but is temporarily
+ * not used. Each such object has an entry in table maintenance, which the object's host writes, and which is durable
+ * and replicated. Every host shows the object as critical, so service discovery omits it. Maintenance mode never
+ * starts, stops or moves anything. The health that a client reports in the meantime applies once the entry is removed.
  *
- * A mark is deleted with its object. A host has at most MAINTENANCE_MAX marks.
+ * An entry is deleted with its object. A host has at most MAINTENANCE_MAX entries.
  */
 #include "core/state/turn.h"
 #include "lib/base/tree.h"
@@ -25,7 +24,7 @@ TREE_HEAD(maintenance_tree, maintenance_mark);
 
 struct maintenance { /* A zeroed struct is valid and empty. */
     struct maintenance_tree marks;
-    uint32_t local_n; /* Number of this host's marks. */
+    uint32_t local_n; /* Number of this host's entries. */
 };
 
 void maintenance_deinit(struct maintenance *m);
@@ -38,11 +37,11 @@ const struct bytes *maintenance_find_reason(const struct endpoint_set *ep, const
                                             const struct ulid *id);
 /* Sets the endpoint to critical if it is in maintenance. */
 void maintenance_apply(const struct endpoint_set *ep, struct lookup_endpoint *e, struct arena *mem);
-/* Adds a critical check to a host that is marked as a whole. */
+/* Adds a critical check to a host that is in maintenance as a whole. */
 void maintenance_apply_member(const struct endpoint_set *ep, struct lookup_member *m,
                               struct arena *mem);
 
-/* Deletes this host's marks on objects that no longer exist. */
+/* Deletes this host's entries for objects that no longer exist. */
 void maintenance_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t);
 
 /* Handles a `maintain` request. */

@@ -1,10 +1,10 @@
 #ifndef KITH_CONTROL_ORPHANED_REGISTRATIONS_H
 #define KITH_CONTROL_ORPHANED_REGISTRATIONS_H
 /*
- * Registrations whose daemon is dead. Their endpoints may still work, so each host probes their ports itself, and those
- * that respond stay in lookups. It connects only to the address of the dead daemon's own host, so that a registration
- * cannot make all hosts connect to an arbitrary address. From ORPHANED_TIMEOUT after the loss, only ports that still
- * respond are probed.
+ * Probes orphaned registrations: endpoints that clients registered with a daemon that is now dead. The endpoints may
+ * still work, so each host probes their ports itself, and keeps publishing those that respond. A probe connects only to
+ * the address of the dead daemon's own host, so that a registration cannot make all hosts connect to an arbitrary
+ * address. From ORPHANED_TIMEOUT after the loss, only ports that still respond are probed.
  */
 #include "core/control/catalog/lost.h"
 #include "core/control/common/context.h"

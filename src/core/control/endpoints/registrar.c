@@ -30,8 +30,7 @@ static struct refusal bad_request(const char *why)
     return (struct refusal){FAIL_CODE_BAD_REQUEST, why};
 }
 
-/* Whether `check` is "service:NAME" of another registration, and would be mistaken for that registration's own
- * check. */
+/* Whether `check` is "service:NAME", the default check ID of another registration. */
 static bool is_reserved_check_id(const struct endpoint_set *ep, const struct context *c,
                                  const struct ulid *id, struct bytes check)
 {
@@ -424,7 +423,6 @@ static struct registration *find_or_fail(struct endpoint_set *ep, struct context
     return existing;
 }
 
-/* Deletes the registration and responds. */
 static void registrar_delete(struct endpoint_set *ep, struct context *c, struct turn *t,
                              const struct incoming *in, const struct ack *ack,
                              const struct registration *existing, struct arena *mem)

@@ -324,6 +324,8 @@ void registrations_on_row(struct endpoint_set *ep, struct context *c, const stru
     arena_deinit(&mem);
 }
 
+/* Returns the node's first registration at or after `pos`, or NULL. The list is ordered by only 32 bits of the node
+ * id, so entries of other nodes may lie in between. */
 static const struct registration *next_of_node(const struct endpoint_set *ep,
                                                const struct ulid *node, struct sorted_list_pos pos)
 {

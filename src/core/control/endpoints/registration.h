@@ -54,8 +54,8 @@ struct registration {
 
 TREE_HEAD(due_tree, registration_due);
 
-struct registrations {           /* A zeroed struct is valid and empty. */
-    struct sorted_list all;      /* Grouped by node. */
+struct registrations { /* A zeroed struct is valid and empty. */
+    struct sorted_list all;
     struct sorted_list services; /* Grouped by service, then sorted by node and id. */
     struct due_tree due;         /* Timers of local registrations. */
     uint32_t local_n;            /* Number of this host's registrations. */
@@ -126,7 +126,8 @@ bool registration_is_external(const struct registration_row *row);
 struct registration *registrations_find(const struct endpoint_set *ep, const struct context *c,
                                         const struct ulid *id);
 struct bytes registration_service(const struct registration *r);
-/* Whether the registration is critical and stays until it is reaped, if ever. Its TTL does not apply then. */
+/* Whether the registration is critical and stays until it is reaped (deleted after `reap_ms`), if ever. Its TTL does
+ * not apply then. */
 bool registration_is_lapsed(const struct registration_row *row);
 /* Restarts the registration's timer. */
 void registrations_renew(struct endpoint_set *ep, struct context *c, const struct turn *t,

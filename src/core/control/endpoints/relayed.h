@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_RELAYED_H
 #define KITH_CONTROL_RELAYED_H
 /*
- * The cross-cluster configuration of this host's mesh, as core/control/federation/relays.h sets it: which clusters are
- * called from here as ${mesh.SERVICE@CLUSTER}, through which gateways of this cluster, and which services of this
- * cluster other clusters call through this host.
+ * The cross-cluster configuration of this host's service mesh. Calls to ${mesh.SERVICE@CLUSTER} leave through gateways,
+ * the hosts of this cluster that relay traffic to other clusters. This module holds the gateways for each remote
+ * cluster, and the services of this cluster that other clusters call through this host.
+ * core/control/federation/relays.h sets both.
  */
 #include "core/wire/effect.h"
 #include "lib/base/arena.h"
