@@ -1,4 +1,5 @@
-/* Passes external events, including frames from other clusters, to the part of control that handles them. */
+/* Event entry points of the control plane (control.h). Each function passes an event, such as the result of a helper
+ * process or a frame from another cluster, to the module that handles it. */
 #include "core/control/audit/audit.h"
 #include "core/control/control_internal.h"
 #include "core/control/federation/dispatch.h"

@@ -1,12 +1,11 @@
 #ifndef KITH_CONTROL_REMOTES_H
 #define KITH_CONTROL_REMOTES_H
 /*
- * Services of other clusters, as lookups show them: `api@eu` is row `eu/api` of table remote, which gateways write
- * (core/control/federation/imports.h). They have their own names, so they are never mixed with the local service `api`.
+ * Service discovery for services imported from other clusters. The name `api@eu` resolves to row `eu/api` of table
+ * remote (core/control/federation/imports.h), and is distinct from the local service `api`.
  *
- * `@eu` itself exists, without endpoints, as long as that cluster is joined.
- *
- * A service whose name is too long for a lookup (REMOTES_NAME_MAX, including the cluster's name) is not shown.
+ * The name `@eu` exists, without endpoints, as long as that cluster is joined. A name longer than
+ * REMOTE_LOOKUP_NAME_MAX, including the cluster's name, is not published.
  */
 #include "core/control/catalog/lookup_changes.h"
 #include "core/state/turn.h"
@@ -18,6 +17,7 @@ struct row;
 
 /* Handles a changed row of table remote or bridge. */
 void remotes_on_row(struct lookup_changes *l, const struct row *row);
+/* Marks the names of all imported services and all bridges as changed. */
 void remotes_touch_all(struct lookup_changes *l, const struct turn *t);
 
 /* Fills in the lookup entry for ret->name, SERVICE@BRIDGE. Returns false if the name has another form or the service

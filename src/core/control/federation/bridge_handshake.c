@@ -66,6 +66,7 @@ bool bridge_handshake_start(struct bridges *b, struct context *c, struct turn *t
         hello.issuer = t->ring->issuer;
         hello.gateway = gateway_keys.public_key;
         hello.gateways_n = list_own_gateways(c, bridge, &hello.gateways, &mem);
+        /* The row holds the token's secret key only until the join completes. */
         if (!key32_is_zero(&bridge->row.secret)) {
             struct sign_pair pair;
 

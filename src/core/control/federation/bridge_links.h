@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_BRIDGE_LINKS_H
 #define KITH_CONTROL_BRIDGE_LINKS_H
 /*
- * The connections between this host and gateways of other clusters, and how frames are sent on them. Either side may
- * open a connection, and it works in both directions. Connections beyond BRIDGE_LINKS_MAX are refused.
+ * The connections (links) between this host and the gateway hosts of other clusters. Each link belongs to a bridge: the
+ * peering with one remote cluster (bridges.h). Either side may open a link, and frames flow in both directions. Links
+ * beyond BRIDGE_LINKS_MAX are refused. A link owns its address strings.
  */
 #include "core/control/federation/bridge_rows.h"
 #include "core/pki/keys.h"
@@ -31,7 +32,7 @@ struct bridge_link {
     bool calls_out, calls_in;
     uint32_t free_cpu;   /* The remote cluster's free CPU in percent, plus 1; 0 if unknown. */
     uint32_t revoked_n;  /* Length of the revocation list last sent. */
-    uint64_t wants_hash; /* Hash of the topic patterns last sent (crossing.h). */
+    uint64_t wants_hash; /* Hash of the topic subscriptions last sent (topic_bridge.h). */
     kith_time wants_sent_us;
     kith_time differs_since_us; /* Since when the imports differ from remote_digest; otherwise 0. */
     kith_time pulled_us;

@@ -77,6 +77,7 @@ static enum offer get_topic_offer(struct access_query *q)
     return offer_of(may_leave_topic(&all, &topic), may_leave_topic(&leaving, &topic));
 }
 
+/* Evaluates the egress policy with and without the residency rules, to distinguish "withheld" from "not exported". */
 static enum offer get_object_offer(struct access_query *q)
 {
     static const struct residency_row none;

@@ -1,20 +1,22 @@
 #ifndef KITH_CONTROL_BRIDGE_PERMISSIONS_H
 #define KITH_CONTROL_BRIDGE_PERMISSIONS_H
 /*
- * Another cluster is a principal with the role bridge:NAME (core/auth/rolebook.h), and may() authorizes what it
- * requests or sends. This applies in addition to exports and residency rules (may_leave.h), so a role can only
- * restrict.
+ * Role-based access control for a remote cluster. The cluster behind the bridge (cluster peering) NAME is a principal
+ * with the role bridge:NAME. The role is checked in addition to exports and data residency rules (egress_policy.h), so
+ * it can only restrict. The remote cluster needs these permissions:
  *
- *   discovers a service      see service:NAME        calls it through gateways   write service:NAME
- *   reads a key              read key:NAME           receives a topic            read topic:NAME
- *   has a copy of a stream   read stream:NAME        sends to a queue            write stream:NAME
+ * - to discover a service: see service:NAME
+ * - to call a service through gateways: write service:NAME
+ * - to read a key, receive a topic or copy a stream: read key:NAME, topic:NAME or stream:NAME
+ * - to send to a queue: write stream:NAME
  *
- * The other cluster's own objects are checked under the names that they have here:
+ * The remote cluster's own objects are checked under their local names:
  *
- *   its messages arrive here      write topic:NAME@CLUSTER      its stream is copied here   write stream:NAME@CLUSTER
- *   its queue receives what is sent here                        read stream:NAME@CLUSTER
+ * - to deliver its topic or stream here: write topic:NAME@CLUSTER or stream:NAME@CLUSTER
+ * - to receive this cluster's messages in its queue: read stream:NAME@CLUSTER
  *
- * A realm is a separate agreement, and no role restricts its copy: a partial copy could not be taken over.
+ * Roles do not restrict the replication of a realm (a failover group, realms.h), because a standby cluster could not
+ * take over with a partial copy.
  */
 #include "core/auth/rolebook.h"
 #include "core/control/federation/bridge_rows.h"

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_BRIDGE_ROWS_H
 #define KITH_CONTROL_BRIDGE_ROWS_H
 /*
- * The rows of table bridge: the clusters that this one is joined with, by their local names. A removed bridge keeps its
- * row, so that the other side can be notified. That row has no other effect, and its name can be reused.
+ * Reads and writes table bridge. A bridge is a peering with a remote cluster (bridges.h), keyed by the local name of
+ * that cluster. A removed bridge keeps its row, so that the remote cluster can be notified; its name can be reused.
  */
 #include "core/state/state.h"
 #include "core/state/turn.h"

@@ -26,7 +26,7 @@ static void add_services(const struct turn *t, struct bridge_info *ret, struct a
                                    (const char *)row->key.data + prefix.len, BYTES_ARG(ret->name)));
 }
 
-/* Lists the carriers: the members that are connected to the other cluster. */
+/* Lists the members that are connected to the remote cluster, and sets the time of the latest status change. */
 static void add_carriers(const struct context *c, const struct turn *t, struct bridge_info *ret,
                          struct arena *mem)
 {

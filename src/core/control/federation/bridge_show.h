@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_BRIDGE_SHOW_H
 #define KITH_CONTROL_BRIDGE_SHOW_H
-/* Handles get_bridges: the status of each bridge, and what crosses it. */
+/* Handles get_bridges: reports the connection status, exports and imports of each bridge (a peering with a remote
+ * cluster, bridges.h). */
 #include "core/state/turn.h"
 
 struct context;

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_BRIDGE_STATE_H
 #define KITH_CONTROL_BRIDGE_STATE_H
 /*
- * Which members are connected to other clusters. Each member writes its own state to table bridge_state when it
- * changes.
+ * The connection status of bridges (peerings with remote clusters, bridges.h). Each member publishes in table
+ * bridge_state whether it is connected, so any host can find a gateway to the remote cluster.
  */
 #include "core/state/members.h"
 #include "core/state/turn.h"

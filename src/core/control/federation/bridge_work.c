@@ -112,6 +112,7 @@ void bridge_link_pull(struct turn *t, struct bridge_link *link)
 kith_time bridge_link_pull_at(const struct context *c, const struct bridge_link *link)
 {
     bool first = gateways_rank(c->catalog.members, bytes_str(link->name), &c->self) == 0;
+    /* The last byte of the node id adds 0 to 255 ms, so that the other hosts do not all pull together. */
     kith_time at_us =
         link->differs_since_us + (first ? 0 : BRIDGES_PULL_DELAY + c->self.b[15] * KITH_MS);
     kith_time retry_us = link->pulled_us ? link->pulled_us + BRIDGES_RETRY : 0;

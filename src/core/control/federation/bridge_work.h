@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_BRIDGE_WORK_H
 #define KITH_CONTROL_BRIDGE_WORK_H
-/* Anti-entropy for the services that two bridged clusters export to each other: each side announces a digest once a
- * second, and the other side pulls the differences. */
+/* Synchronizes exported services over a bridge (a peering with a remote cluster, bridges.h) by anti-entropy: each
+ * side sends a digest of its exports once a second, and the other side pulls the differences. */
 #include "core/control/federation/bridge_links.h"
 #include "core/control/federation/crossing.h"
 #include "core/control/federation/egress_audit.h"
@@ -22,7 +22,8 @@ struct bridge_work {
     struct crossing crossing;
     struct egress_audit_state withheld_audit;
     uint32_t free_cpu; /* This cluster's free CPU in percent, plus 1; 0 if unknown. */
-    bool has_callers;  /* services of this cluster call the other one's through gateways */
+    bool has_callers;  /* Local services call remote services through the gateways. */
+    /* This cluster's nodes whose keys were revoked. */
     struct ulid revoked[REVOKED_MAX];
     uint32_t revoked_n;
 };

@@ -48,6 +48,7 @@ struct bridges {                  /* A zeroed struct is valid and empty. */
     bool dirty;             /* bridges_reconcile() must run. */
     bool stale;             /* The exports may have changed. */
     kith_time deadline_us;
+    /* Owned; one entry per bridge. */
     struct bridge_work *works;
     uint32_t works_n;
     struct bridge_links *links; /* NULL until there is a bridge. */

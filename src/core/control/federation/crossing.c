@@ -31,7 +31,7 @@ void crossing_inbox_deinit(struct crossing_inbox *inbox)
     mem_free(inbox->items);
 }
 
-/* ---- wanted patterns ---- */
+/* ---- subscriptions ---- */
 
 static uint32_t add_pattern(struct bytes *list, uint32_t n, struct bytes text)
 {
@@ -193,7 +193,7 @@ struct audit_scope {
     struct residency_row rules;
 };
 
-/* Whether a wanted message may be exported. Withheld messages are recorded in the audit log. */
+/* Whether the message may be exported. Withheld messages are recorded in the audit log. */
 static bool may_cross(const struct crossing *x, const struct context *c, const struct turn *t,
                       const struct audit_scope *scope, const struct topic_message *m,
                       const struct topic *topic)

@@ -1,14 +1,15 @@
 #ifndef KITH_CONTROL_CROSSING_H
 #define KITH_CONTROL_CROSSING_H
 /*
- * Topics that cross bridges. Each side sends the other the patterns that its subscribers want (PATTERN@CLUSTER), so
- * nothing is sent without a subscriber. The first member that is connected to the other side subscribes to them here,
- * and forwards the messages that may leave (may_leave.h). There the topic is TOPIC@CLUSTER, and the message keeps its
- * id, so a receiver can detect duplicates. A message that arrived over a bridge never crosses another one.
+ * Forwards pub/sub topics over a bridge (a peering with a remote cluster). Each side sends the other its subscriptions
+ * (`subs`) of the form PATTERN@CLUSTER, so no message is sent without a subscriber. The top-ranked connected member
+ * subscribes locally to the remote cluster's patterns, and forwards the messages that the egress policy allows
+ * (egress_policy.h). A message arrives as TOPIC@CLUSTER and keeps its id, so a receiver can detect duplicates. It is
+ * never forwarded over a second bridge.
  *
- * Limits: CROSSING_RATE messages and CROSSING_BYTES a second for each bridge, and half of that for one topic, so that a
- * flood on one topic leaves capacity for the others. The excess is dropped and counted. The receiving side accepts
- * somewhat more than these limits.
+ * Each bridge sends at most TOPIC_BRIDGE_RATE messages and TOPIC_BRIDGE_BYTE_RATE bytes a second. One topic may use
+ * half of that, so that it cannot starve the others. The excess is dropped and counted. The receiver accepts twice
+ * these rates.
  */
 #include "core/control/federation/bridge_links.h"
 #include "core/control/federation/may_leave.h"
@@ -21,7 +22,8 @@
 #define CROSSING_BYTES     (4u << 20)
 #define CROSSING_FRAME_MAX (512u << 10)
 #define CROSSING_TOPICS    64u /* Topics with their own rate limit; evicted in LRU order. */
-#define CROSSING_RESEND    (10 * KITH_SEC) /* The wanted patterns are resent in case they were lost. */
+/* Interval for resending the subscriptions, in case they were lost. */
+#define CROSSING_RESEND (10 * KITH_SEC)
 
 struct bridges;
 struct context;
@@ -43,7 +45,7 @@ struct crossing {      /* A zeroed struct is valid and empty. */
     struct arena remote_mem;
     struct bytes
         remote_wants[CROSSING_WANTS_MAX]; /* Patterns that the other cluster subscribes to. */
-    struct pattern *patterns;             /* `remote_wants`, parsed; in remote_mem. */
+    struct pattern *patterns;             /* `remote_subs`, parsed; in remote_mem. */
     uint32_t remote_wants_n;
     struct token_bucket messages, bytes, in_messages, in_bytes;
     struct crossing_limit *limits; /* Owned; NULL until the first message is sent. */
@@ -66,13 +68,13 @@ void crossing_inbox_deinit(struct crossing_inbox *inbox);
 bool crossing_inbox_pop(struct crossing_inbox *inbox, const struct topic_message **ret,
                         struct bytes *ret_cluster);
 
-/* Rebuilds the export filter and the wanted patterns. */
+/* Rebuilds the export filter and the list of local subscriptions. */
 void crossing_rebuild(struct crossing *x, const struct turn *t, const struct bridge *bridge,
                       const struct residency_row *rules);
-/* Sends the wanted patterns if they changed or are due again. Returns the time of the next call. */
+/* Sends the local subscriptions if they changed or a resend is due. Returns the time of the next call. */
 kith_time crossing_send_wants(const struct crossing *x, struct turn *t, struct bridge_link *link);
 
-/* Handle bridge_wants and bridge_messages from the other side. */
+/* Handle the remote cluster's subscriptions and its forwarded messages. */
 void crossing_on_wants(struct bridges *b, struct turn *t, const struct bridge_link *from,
                        struct bytes payload);
 void crossing_on_messages(struct bridges *b, const struct context *c, struct turn *t,

@@ -1,11 +1,12 @@
 #ifndef KITH_CONTROL_EGRESS_AUDIT_H
 #define KITH_CONTROL_EGRESS_AUDIT_H
 /*
- * A gateway records in the audit log what it sends to another cluster and what it withholds (audit/outflow.h). It does
- * nothing while the log is off.
+ * Records in the audit log the data that this host sends to a remote cluster, and the data that the egress policy
+ * withholds. Does nothing while the audit log is off.
  *
- * Messages and requested keys are withheld one by one. A service or a part of a realm is withheld continuously: that is
- * recorded when it starts, when the log is turned on, and once a day, so that every report includes it.
+ * A withheld message or key read is recorded each time. A service, or a part of a realm (failover group), is withheld
+ * continuously. It is recorded when the withholding starts, when the log is turned on, and once a day, so that every
+ * report includes it.
  */
 #include "core/control/audit/outflow.h"
 #include "core/control/federation/bridge_rows.h"

@@ -1,12 +1,13 @@
 #ifndef KITH_CONTROL_EXPORTS_H
 #define KITH_CONTROL_EXPORTS_H
 /*
- * The services that a bridge exports to another cluster, each as one row of that cluster's table remote. Anything that
- * may_leave() or that cluster's role forbids is withheld. All gateways derive the same exports from the same registry,
- * so any of them can be asked.
+ * Builds the list of services that this cluster exports over a bridge (a peering with a remote cluster). Each export is
+ * encoded as a row of the remote cluster's table remote. A service that egress_permit_service() or the remote cluster's
+ * role forbids is withheld. All gateways derive the same list from the service registry, so any gateway can serve a
+ * pull.
  *
- * An export has the service's usable endpoints, at most EXPORTS_ENDPOINTS, and its tags and meta, except those about a
- * single host. Imports from other clusters have names with an @, which are never exported.
+ * An export contains up to EXPORTS_ENDPOINTS_MAX usable endpoints, and the service's tags and meta, except
+ * host-specific meta. Imported services (names with an @) are never exported again.
  */
 #include "core/control/federation/bridge_rows.h"
 #include "lib/base/arena.h"

@@ -1,13 +1,13 @@
 #ifndef KITH_CONTROL_GATEWAYS_H
 #define KITH_CONTROL_GATEWAYS_H
 /*
- * Selects the gateways (carriers) of a bridge: the members that connect to the other cluster. Also handles gateway
- * addresses.
+ * Selects the gateways of a bridge (a peering with a remote cluster): the members that connect to that cluster. Also
+ * parses gateway addresses.
  *
- * The candidates are the members with the tag `gateway=yes`, or all members if none has it. GATEWAYS_CARRIERS live
- * candidates are chosen by rendezvous hashing of (bridge, node). So every host knows them without a message, and a dead
- * one is replaced as soon as its loss is known. While members with different versions are alive, the latest versions
- * are preferred, since earlier ones lack some bridge features.
+ * The candidates are the live members with the tag `gateway=yes`, or all live members if no member has the tag.
+ * GATEWAYS_PER_BRIDGE of them are chosen by rendezvous hashing of (bridge, node). So every host computes the gateways
+ * locally, and a gateway is replaced as soon as its failure is known. Members that run a newer version are preferred,
+ * since older versions lack some bridge features.
  */
 #include "core/state/members.h"
 #include "lib/base/arena.h"
@@ -17,9 +17,9 @@
 #define GATEWAYS_PORT_OFFSET    ((unsigned)PORT_OFFSET(PORT_BRIDGE))
 #define GATEWAYS_ADVERTISED_MAX 8u /* Member addresses that are sent to another cluster. */
 
-/* Whether the member may carry bridges. */
+/* Whether the member is eligible as a gateway. */
 bool gateways_is_candidate(const struct members *members, const struct ulid *node);
-/* Returns the member's rank among the bridge's carriers, from 0; GATEWAYS_CARRIERS if it is not a carrier. */
+/* Returns the member's rank among the bridge's gateways, from 0; GATEWAYS_PER_BRIDGE if it is not selected. */
 uint32_t gateways_rank(const struct members *members, struct bytes bridge, const struct ulid *node);
 
 /* Lists the URIs of this cluster's gateways, derived from their member addresses, in mem. Returns their number. */

@@ -20,8 +20,8 @@ struct export_permit;
 const struct export_permit *may_leave(struct bytes service, const struct service_spec *spec,
                                       const struct bridge *to, const struct residency_row *rules,
                                       struct bytes *ret_rule, struct arena *mem);
-/* Returns the residency rule that withholds a service or key from its realm's standby cluster (copies.h), or an
- * empty string. Checks `key` if `service` is empty. */
+/* Returns the name of the residency rule that forbids copying a service or key to the cluster, such as the standby
+ * of its realm (realm_snapshot.h); empty if there is none. Checks `key` if `service` is empty. */
 struct bytes may_leave_find_copy_rule(struct bytes service, struct bytes key,
                                       const struct bridge *to, const struct residency_row *rules);
 /* Whether the service's own specification exports it to the bridge. */

@@ -9,7 +9,8 @@
 #include <string.h>
 
 #define PATHS_MAX (2 * BRIDGE_ROW_GATEWAYS_MAX_ITEMS)
-/* Above the numbers of all other checks, which count up from 1 or lie in the range of silence.c. */
+/* Check results are matched to their module by number. This range lies above the instance checks and the range of
+ * outage_check.c. */
 #define CHECK_NUMBER_BASE (UINT64_C(3) << 62)
 
 struct probing_task {
@@ -22,7 +23,7 @@ struct probing_task {
     bool awaits_remote;   /* The other side's results are pending. */
     struct ulid node;     /* The remote gateway that requested the probe, or zero. */
     uint64_t request_id;  /* The number of that gateway's request. */
-    struct requester who; /* The requesting client, if `node` is zero. */
+    struct requester who; /* The requesting client, if `remote_gateway` is zero. */
     kith_time deadline_us;
 };
 

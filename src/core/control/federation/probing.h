@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_PROBING_H
 #define KITH_CONTROL_PROBING_H
 /*
- * Handles `kith probe @eu`: which gateways can reach which gateways of the other side. This side connects to each of
- * them, and has the other side do the same. If no member is connected to the other side, the result covers only this
- * side.
+ * Handles `kith probe @eu`, a connectivity test between the gateway hosts of two peered (bridged) clusters. This host
+ * opens a TCP connection to each remote gateway, and requests the reverse test from the remote cluster. While the
+ * bridge is down, only the outbound results are reported.
  */
 #include "core/control/federation/remote_request.h"
 
@@ -24,7 +24,7 @@ void probing_deinit(struct probing *p);
 /* Handles a probe_bridge request. */
 void probing_start(struct bridges *b, struct key_store *store, struct context *c, struct turn *t,
                    const struct incoming *in, bool forwarded);
-/* Handle bridge_probe and bridge_probe_told from the other side. */
+/* Handle the remote cluster's request for a probe, and its response to this host's request. */
 void probing_on_request(struct bridges *b, struct context *c, struct turn *t,
                         const struct bridge_link *from, struct bytes payload);
 void probing_on_response(struct bridges *b, struct turn *t, const struct bridge_link *from,

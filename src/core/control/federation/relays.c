@@ -233,7 +233,7 @@ static void publish_config(struct bridges *b, struct endpoint_set *ep, struct co
         return;
     }
     b->relays.sent_hash = hash;
-    /* Does not wait for the store, like the lookups that refer to it. */
+    /* Emit the effect without waiting for pending disk writes, like the service lookups that depend on it. */
     uint64_t before = effects_wait(t->out, 0);
 
     effects_add(t->out, &effect);

@@ -1,12 +1,12 @@
 #ifndef KITH_CONTROL_RELAYS_H
 #define KITH_CONTROL_RELAYS_H
 /*
- * Calls through gateways (src/core/mesh/mesh_relay.h), which a service file requests by using ${mesh.SERVICE@CLUSTER}.
- * The gateways that carry that bridge then accept calls from their own cluster's hosts and forward them. They also
- * notify the other side, whose gateways then accept the calls. So HAProxy runs for this purpose only where there are
- * callers.
+ * Configures the relaying of service mesh calls between clusters through their gateway hosts
+ * (src/core/mesh/mesh_relay.h). A service file enables relaying by using ${mesh.SERVICE@CLUSTER}. The gateways of that
+ * bridge (cluster peering) then forward calls from local hosts, and notify the remote gateways to accept them. So
+ * HAProxy runs as a relay only where there are callers.
  *
- * Every host of a cluster derives the CA of its certificates from the ring's secret.
+ * Every host derives the same relay CA from the ring secret, which all members of a cluster share.
  */
 #include "core/control/federation/bridge_rows.h"
 #include "core/pki/mesh_authority.h"

@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_REMOTE_KV_H
 #define KITH_CONTROL_REMOTE_KV_H
 /*
- * Keys of other clusters (`?dc=` in Consul's API). They are read on request, from the state of the gateway that
- * responds. It returns the keys that the bridge exports, no residency rule withholds, and the requesting cluster's role
- * may read. It does not reveal whether other keys exist.
+ * Reads keys from the KV store of a remote cluster (`?dc=` in Consul's API). Each read is sent over the bridge (cluster
+ * peering) and served from the remote gateway's local state. A key is returned only if the bridge exports it, no data
+ * residency rule withholds it, and the requesting cluster's role may read it. The response does not reveal whether
+ * other keys exist.
  */
 #include "core/control/federation/remote_request.h"
 
@@ -23,7 +24,7 @@ void remote_kv_deinit(struct remote_kv *r);
 /* Handles a client's `read_abroad` request, for keys of a remote cluster. */
 void remote_kv_start_read(struct bridges *b, struct key_store *store, struct context *c,
                           struct turn *t, const struct incoming *in, bool forwarded);
-/* Handle bridge_read and bridge_read_told from the other side. */
+/* Handle a read request and a read response from the remote cluster. */
 void remote_kv_on_request(const struct context *c, struct turn *t, const struct bridge_link *from,
                           struct bytes payload);
 void remote_kv_on_response(struct bridges *b, struct turn *t, const struct bridge_link *from,

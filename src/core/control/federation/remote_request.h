@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_REMOTE_REQUEST_H
 #define KITH_CONTROL_REMOTE_REQUEST_H
 /*
- * Requests that only the other side of a bridge can serve (remote_kv.h, probing.h). Only a member that is connected to
- * the other side can send them there, so other members forward them. The requester is therefore a client of this host,
- * or a forwarding peer.
+ * Routes client requests that a remote cluster must serve (remote_kv.h, gateway_probe.h). A member that is not
+ * connected to that cluster forwards the request to a member that is. struct requester is the return address: a client
+ * of this host, or the forwarding member.
  */
 #include "core/control/federation/bridge_links.h"
 #include "core/state/turn.h"

@@ -25,7 +25,7 @@ struct context;
 
 struct replication {           /* A zeroed struct is valid. */
     uint64_t route;            /* to the service, if it runs on this host */
-    kith_time route_expiry_us; /* Expiry of `route`. */
+    kith_time route_expiry_us; /* Expiry of `service_route`. */
     /* Set when another cluster offers data and no service receives it. */
     kith_time offered_until_us;
 };

@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_REPLICATION_PLAN_H
 #define KITH_CONTROL_REPLICATION_PLAN_H
 /*
- * Which streams and queues cross which bridge (replication.h), according to exports, realms, roles and residency rules.
- * The rules of a cluster that sends to another cluster's queue apply too, and may name it as QUEUE or QUEUE@CLUSTER.
+ * Decides which streams and queues of the message bus are replicated to or from each remote cluster (replication.h),
+ * according to exports, realms (failover groups), roles and data residency rules. When a cluster sends to a remote
+ * queue, its own rules apply too, and may name the queue as QUEUE or QUEUE@CLUSTER.
  */
 #include "core/control/federation/replication.h"
 #include "core/wire/gen/parcel.h"

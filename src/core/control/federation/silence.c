@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* Numbers of other checks count up from 1. */
+/* Check results are matched to their module by number. This range is far above the numbers of instance checks. */
 #define CHECK_NUMBER_BASE (UINT64_C(1) << 62)
 
 struct silence_probe {

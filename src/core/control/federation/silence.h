@@ -1,10 +1,10 @@
 #ifndef KITH_CONTROL_SILENCE_H
 #define KITH_CONTROL_SILENCE_H
 /*
- * Health checks of another cluster's services while no gateway is connected to it. Those services may still work, so
- * nothing changes for SILENCE_TIMEOUT. Then the first carrier connects to the port of each endpoint, every
- * SILENCE_INTERVAL. An endpoint is critical while it does not accept connections. After SILENCE_EXPIRY all imports are
- * dropped. When the other side returns, its exports differ from this state, and so replace it.
+ * Health checks of imported services while the bridge (the peering with their cluster) is down. The services may still
+ * work, so their health is left unchanged for OUTAGE_CHECK_DELAY. Then the top-ranked gateway opens a TCP connection to
+ * each endpoint every OUTAGE_CHECK_INTERVAL, and marks unreachable endpoints as critical. After OUTAGE_CHECK_EXPIRY all
+ * imports are deleted. When the bridge reconnects, anti-entropy overwrites these changes.
  */
 #include "core/state/turn.h"
 

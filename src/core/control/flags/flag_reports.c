@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* The counts of one step of a canary. `round` is the id of the rollout, and an arm is a variant. */
+/* The counts of one step of a canary rollout, for each arm (variant). */
 struct flag_counts {
     struct flag_counts *next;
     char name[FLAG_SPEC_NAME_MAX + 1];

@@ -1,10 +1,10 @@
 #ifndef KITH_CONTROL_FLAG_REPORTS_H
 #define KITH_CONTROL_FLAG_REPORTS_H
 /*
- * The reports that applications send to this host about the users of a flag's canary. They are counted in memory, and
- * written to a row of table flag_tally at most every FLAG_REPORTS_INTERVAL, or less often in a large cluster. So a
- * report costs no write, and a killed daemon loses the last seconds of reports. Each step of a rollout counts from
- * zero.
+ * Collects the outcomes that applications report for users in the canary rollout of a feature flag. Reports are counted
+ * in memory for each arm (variant), and written to this host's row of table flag_tally at most every
+ * FLAG_REPORTS_INTERVAL, or less often in a large cluster. So a report costs no write, and a killed daemon loses the
+ * last seconds of reports. Each step of a rollout counts from zero.
  */
 #include "core/control/catalog/flag_rows.h"
 #include "core/control/common/context.h"
@@ -13,11 +13,12 @@
 
 #define FLAG_REPORTS_INTERVAL KITH_SEC
 #define FLAG_REPORTS_PER_HOST                                                                      \
-    (50 * KITH_MS) /* all hosts together write 20 rows a second for a flag */
+    (50 *                                                                                          \
+     KITH_MS) /* Write interval per live host, so that the cluster writes about 20 rows a second for a flag. */
 /* The request counts of a busy canary are halved this often, so that a long healthy history cannot hide recent
  * errors. */
 #define FLAG_REPORTS_HALF_LIFE (5 * KITH_MIN)
-#define FLAG_REPORTS_BUSY      4000u /* requests in each arm (variant) */
+#define FLAG_REPORTS_BUSY      4000u /* Counts are halved only if every arm has this many requests. */
 
 struct flag_counts;
 

@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_FLAG_REQUESTS_H
 #define KITH_CONTROL_FLAG_REQUESTS_H
 /*
- * Handles the messages of proto/flag.toml. A flag that is applied again with the same value and canary keeps its
- * progress, so applying a file twice neither repeats a rollout nor revives a withdrawn one.
+ * Handles client requests about feature flags (proto/flag.toml). A flag that is applied again with the same value and
+ * canary keeps its progress, so applying a file twice neither repeats a rollout nor restarts a rollout that was
+ * withdrawn (rolled back).
  */
 #include "core/control/flags/flag_reports.h"
 

@@ -79,7 +79,7 @@ static void evaluate_canary(const struct context *c, struct turn *t, const struc
         (void)flag_rollouts_set_step(t, &flag->row, flag->progress.step + 1);
 }
 
-/* Parses the round id, which identifies one rollout of a flag, from a canary's key. Returns false for other keys. */
+/* Parses the rollout's id from the end of a canary's key. Returns false for other keys. */
 static bool parse_round_id(struct bytes key, struct ulid *ret)
 {
     return bytes_starts(key, bytes_str(FLAG_ROWS_CANARY)) && key.len > ROUND_ID_LEN &&

@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_FLAG_ROLLOUTS_H
 #define KITH_CONTROL_FLAG_ROLLOUTS_H
 /*
- * Advances rollouts and experiments. One host, chosen like a service's coordinator, decides for each from the reports
- * of all hosts. If a value performs worse (core/flags/flag_guard.h), the canary is withdrawn on all hosts. If a step
- * has run long enough, with enough reports and a clear result, the next step starts.
+ * Advances the canary rollouts and experiments of feature flags. Each rollout has one coordinator host, which evaluates
+ * the reports of all hosts. If a new value performs worse than the old value (core/flags/flag_guard.h), the canary is
+ * withdrawn (rolled back) on all hosts. If a step has run long enough, with enough reports and a clear result, the next
+ * step starts.
  *
  * During a partition each side decides from its own data. Afterwards a withdrawal on either side wins
  * (catalog/flag_rows.h).

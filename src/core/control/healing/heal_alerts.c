@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+/* Auto-remediation of alerts (heal_pass.h): runs the workflow that is configured for an alert's rule until the alert
+ * resolves. */
 #define MEMBER_SERIES_PREFIX "member/"
 #define RULE_NO_CAPACITY     "no-room"
 

@@ -58,6 +58,7 @@ static const struct heal_step more_hosts[] = {
 };
 #define ALERT(rule_name) .trouble = HEAL_TROUBLE_ALERT, .rule = TEXT(rule_name)
 
+/* Each workflow may run `budget` steps an hour in the whole cluster. */
 static const struct heal_flow builtin_flows[] = {
     {.name = TEXT("crash-loop"),
      .trouble = HEAL_TROUBLE_CRASH_LOOP,

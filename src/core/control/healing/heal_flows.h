@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_HEAL_FLOWS_H
 #define KITH_CONTROL_HEAL_FLOWS_H
 /*
- * The remediation workflows: the built-in ones (docs/guides/operate/auto-remediation.md lists them), and those applied
- * with `kith heal flows`. An applied workflow replaces the built-in one of the same name.
+ * The workflows (flows) of auto-remediation. A workflow lists the steps to try for one kind of problem, such as a crash
+ * loop. The set consists of the built-in workflows (docs/guides/operate/auto-remediation.md) and the custom workflows
+ * applied with `kith heal flows`, which replace built-in workflows of the same name.
  */
 #include "core/state/state.h"
 #include "core/wire/gen/heal.h"
@@ -12,7 +13,7 @@
 struct flow_set { /* empty when zeroed; free with flows_deinit() */
     struct arena mem;
     const struct heal_flow *flows;
-    uint32_t flows_n, applied_n; /* the first applied_n flows are the user's */
+    uint32_t flows_n, applied_n; /* the first custom_n flows are the user's */
     bool enabled;
 };
 

@@ -1,7 +1,12 @@
 #include "core/control/healing/heal_pass.h"
 #include "core/wire/text.h"
 
-/* The coordinator of this id remediates all hosts. */
+/*
+ * Auto-remediation of faulty hosts (heal_pass.h). A host counts as faulty if several slots (service replicas)
+ * recently became healthy by moving away from it.
+ *
+ * One host evaluates all hosts: the coordinator that is chosen for this all-zero id.
+ */
 static const struct ulid zero_id;
 
 /* Whether the row records that a move to another host fixed a slot within the last HEALING_SPAN. `over_ms` is when

@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_HEAL_PASS_H
 #define KITH_CONTROL_HEAL_PASS_H
-/* One pass over everything that this host remediates. Internal to the files of healing.h. */
+/* One periodic pass of auto-remediation (healing.h) over the slots (service replicas), hosts and alerts that this
+ * host is responsible for. Internal to this directory. */
 #include "core/control/alerts/heal_rows.h"
 #include "core/control/control_internal.h"
 #include "core/control/healing/heal_plan.h"
@@ -10,7 +11,7 @@ struct heal_pass {
     struct turn *t;
     struct arena mem;
     int64_t now_ms;
-    struct heal *rows; /* sorted by id */
+    struct heal *rows; /* All remediation records, sorted by id; in `mem`. */
     uint32_t rows_n;
 };
 

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+/* Auto-remediation of slots (service replicas), see heal_pass.h. Samples each slot of the services that this host
+ * coordinates, detects crash loops and hangs (slot_monitor.h), and runs the matching workflow. */
 /* Whether a dependency has no healthy instance. Fixing the dependency comes first, and should fix this service too. */
 static bool has_unhealthy_dependency(const struct catalog *c, const struct service_spec *spec)
 {
@@ -135,7 +137,6 @@ static struct heal_target make_target(struct heal_pass *pass, const struct servi
     return ret;
 }
 
-/* Whether the slot has an open remediation. */
 static bool is_open(const struct heal_pass *pass, const struct service *s, const struct slot *slot)
 {
     for (uint32_t k = 0; k < pass->rows_n; k++) {
@@ -193,6 +194,7 @@ static void check_slot(struct heal_pass *pass, const struct service *s, const st
     if (!w || ret->count == SLOT_WATCH_MAX)
         return;
     ret->items[ret->count] = make_target(pass, s, p, w, row);
+    /* Keep the target only if its remediation is open, or a workflow applies. */
     ret->count += open || ret->items[ret->count].flow;
 }
 

@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_HEAL_STEPS_H
 #define KITH_CONTROL_HEAL_STEPS_H
 /*
- * Executes one step of a workflow as a command, which `kith commands` shows like a user's, with its reason. A step that
- * would be refused for a user is refused here too, and the next step follows.
+ * Executes one step of an auto-remediation workflow (heal_flows.h). Restarts, moves and undrains are submitted as
+ * ordinary commands, so they are validated like a user's and appear in `kith commands`. If a step is refused, the
+ * workflow continues with the next step.
  */
 #include "core/wire/gen/heal.h"
 

@@ -97,6 +97,7 @@ void heal_advance(struct heal_pass *pass, const struct heal_target *target)
     if (!flow || (!begins && (!known || known->row.over_ms)))
         return;
     if (begins) {
+        /* Keep the previous remediation's history, for relapse detection and the step budget. */
         struct heal_row problem = target->problem;
 
         problem.flow = entry->row.flow;

@@ -1,15 +1,16 @@
 #ifndef KITH_CONTROL_HEALING_H
 #define KITH_CONTROL_HEALING_H
 /*
- * Auto-remediation by workflows (heal_flows.h), once a user has turned it on. A service's coordinator decides about its
- * slots, and the coordinator of the zero id (placement/place.h) about hosts. Steps are ordinary commands
- * (heal_steps.h). Attempts and their results are rows (heal_rows.h), so another host can continue.
+ * Auto-remediation: detects problems such as crash loops, hung instances and alerts, and runs a workflow of repair
+ * steps for each (heal_flows.h). It does nothing until a user turns it on.
  *
- * Every second it checks the slots (slot_watch.h), then plans the next steps (heal_plan.h). While auto-remediation is
- * off, nothing is checked.
+ * The slots (replicas) of a service are handled by the service's coordinator, the host that schedules it. Faulty hosts
+ * are handled by one coordinator for the cluster. Every second a pass samples the slots (slot_monitor.h), plans the
+ * next steps (heal_plan.h) and runs them (heal_steps.h). Attempts and results are replicated rows (heal_rows.h), so
+ * another host can continue.
  *
- * If HEALING_BAD_HOST_SLOTS slots become healthy by leaving a host within HEALING_SPAN, that host is quarantined for a
- * while.
+ * A host is quarantined if HEALING_BAD_HOST_SLOTS slots become healthy by moving away from it within
+ * HEALING_BAD_HOST_WINDOW.
  */
 #include "core/control/healing/heal_flows.h"
 #include "core/control/healing/reachability.h"

@@ -1,14 +1,16 @@
 #ifndef KITH_CONTROL_SLOT_WATCH_H
 #define KITH_CONTROL_SLOT_WATCH_H
 /*
- * Tracks unhealthy slots over time, on their service's coordinator: rows show an instance's state, but not for how
- * long, nor how often it exited. Pure. Nothing is kept for healthy slots.
+ * Detects crash loops and hangs of slots. A slot is one replica of a service, such as web/0, and outlives its
+ * instances. The replicated rows show only an instance's current state, so the service's coordinator keeps the recent
+ * history of unhealthy slots in memory. No I/O.
  *
- * A slot is in a crash loop if its instance exited unexpectedly SLOT_WATCH_EXITS times within SLOT_WATCH_WINDOW.
+ * Crash loop: the slot had SLOT_CRASH_LOOP_EXITS unexpected exits, each within SLOT_CRASH_LOOP_WINDOW of the previous
+ * exit.
  *
- * A slot is hung if its process runs and its checks have failed for a while. If its host cannot reach its dependencies,
- * this also applies to an instance that was never healthy. A slot is also hung if it had such a problem before and does
- * not become healthy within SLOT_WATCH_START; rows record that problem for hosts that did not see it.
+ * Hung: the process runs, but has been unhealthy for too long. A starting instance counts as unhealthy if its host
+ * cannot reach its dependencies. A stateless slot is also hung if, after an earlier failure, it is still starting after
+ * SLOT_MONITOR_START_TIMEOUT.
  */
 #include "core/control/catalog/instances.h"
 #include "lib/base/time.h"
@@ -59,7 +61,7 @@ void slot_watches_deinit(struct slot_watches *w);
 bool slot_watch_has(const struct slot_watches *w, const struct ulid *service,
                     const struct slot *slot);
 /* Records a sample. `keep`: track the slot even if it is healthy. Returns NULL if the slot is not tracked. The
- * result is valid until the watches next change. */
+ * result is valid until *m next changes. */
 const struct slot_watch *slot_watch_update(struct slot_watches *w, const struct slot_sample *sample,
                                            bool keep, kith_time now_us);
 /* Call after each pass. Forgets the slots that were not sampled or have long been healthy, unless they exited

@@ -97,8 +97,8 @@ static void adopt_instance(struct locals *locals, struct context *c, struct turn
 
     local_load(i, row, t->state);
     app_token_restore(c, i);
-    /* A claim on this job run from before the restart may still be granted. Keep the record, which alone can report
-     * that. */
+    /* For a job run that has not started: a request for permission to run, sent before the restart, may still be
+     * granted. Keep the record, since only it can report the unused grant. */
     if (i->run_ms && !i->started_ms)
         i->ended_us = t->now_us;
     if (found && found->running && i->spec)

@@ -1,14 +1,14 @@
 #ifndef KITH_CONTROL_ADOPT_H
 #define KITH_CONTROL_ADOPT_H
 /*
- * Adopts, at start, what the previous daemon of this host left. Its instance rows show the last known state, the local
- * rows host/INSTANCE the intended starts, and kith-run's directories the actual state.
+ * After a daemon restart, takes over the instances that the previous daemon ran on this host. Three sources are
+ * compared: the instance rows (last known state), the start intents (local rows host/INSTANCE, written before each
+ * start), and the directories of the process supervisor kith-run (actual state).
  *
- *   running, and its row is here      continues with its pid, and its checks start again. If it was signalled to stop,
- *                                     it is reported as stopping
- *   exited, and its row is here       its exit status is handled as usual
- *   a row with a process, not found   the host was rebooted: it is restarted, which does not count as a failure
- *   found without a row or intent     orphaned: killed, and cleaned up
+ * - Still running: the process is kept and its checks resume. If it was signalled to stop, it is reported as stopping.
+ * - Exited: the exit status is handled as usual.
+ * - Missing although its row shows a process, as after a reboot: a restart does not count as a failure.
+ * - Found without a row or an intent: the orphan is killed and cleaned up.
  */
 #include "core/control/common/context.h"
 

@@ -1,10 +1,10 @@
 #ifndef KITH_CONTROL_APP_TOKEN_H
 #define KITH_CONTROL_APP_TOKEN_H
 /*
- * The token of an instance whose specification uses ${token}. It has the role app:SERVICE, and is valid for the
- * lifetime of one process: the next process of the same instance gets a new token. The secret is derived from a key of
- * this host, the instance's id and the time in the token's row, so a restarted daemon can recompute it. Its hash is the
- * key of that row, an own row of table app_token. For lost hosts, see access/lost_tokens.h.
+ * API tokens for instances whose specification uses ${token}, similar to Kubernetes service account tokens. A token has
+ * the role app:SERVICE, and is valid for the lifetime of one process. The secret is derived from a key of this host,
+ * the instance's id and the token's creation time, so a restarted daemon can recompute it. The token's row in table
+ * app_token is keyed by this host's id and the secret's hash. For lost hosts, see access/lost_tokens.h.
  */
 #include "core/control/host/local.h"
 

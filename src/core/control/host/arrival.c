@@ -342,6 +342,7 @@ kith_time arrivals_reconcile(struct arrivals *all, const struct locals *locals, 
         struct arrival *a = &all->items[k];
         const struct placement *p = placement_of(c, a);
 
+        /* The placement no longer asks for this move: it has either completed or must be abandoned. */
         if (!a->abandoned &&
             (!p || !is_moving_here(c, p) ||
              (!a->job && !ulid_equal(&p->row.instance, &a->instance))) &&
@@ -360,7 +361,8 @@ kith_time arrivals_reconcile(struct arrivals *all, const struct locals *locals, 
             remove_arrival(all, k);
             continue;
         }
-        /* A pass takes the copy that is here as its starting point. */
+        /* Start over while the source is down, or while a local process uses the directory that a pass would write
+         * to. */
         if (!node_is_alive(&c->catalog, &a->source) ||
             data_dirs_are_used(locals, &a->service, &a->slot)) {
             restart_move(a, t->now_us);

@@ -1,32 +1,31 @@
 #ifndef KITH_CONTROL_ARRIVAL_H
 #define KITH_CONTROL_ARRIVAL_H
 /*
- * Slots that move to this host with their data, as their placement specifies.
+ * Migrates a slot (one replica of a service) with its data directory to this host, by iterative pre-copy. This is the
+ * destination side; slot_handover.h is the source side. The steps:
  *
- *   probe   this host checks that it could start the instance, and fetches its image (preflight.h)
- *   live    the data is copied while the instance still runs at the source, repeatedly until a pass changes little
- *   end     the source is asked to stop the instance (slot_handover.h)
- *   last    the remaining changes are copied; the source is asked to keep waiting
- *   give    the source is asked to name the successor, which then starts here like any other instance
+ * 1. PREFLIGHT: check that the instance could start here, and fetch its image (preflight.h).
+ * 2. PRECOPY: copy the data while the instance runs at the source, until a pass transfers little.
+ * 3. STOP_SOURCE: request that the source stops the instance.
+ * 4. FINAL_COPY: copy the remaining changes, while keepalives keep the source stopped.
+ * 5. HANDOVER: request that the source assigns the slot to the successor instance, which then starts here.
  *
- * After any failure the instance continues at the source, and the move starts again after a delay that doubles. The
- * data's row shows the progress (data_dirs.h).
+ * After a failure the instance resumes at the source, and the migration restarts with exponential backoff. The data's
+ * row shows the progress (data_dirs.h). If the slot goes elsewhere, or the daemon restarts, the copy is abandoned. It
+ * is removed once the slot is healthy on another host.
  *
- * If the slot goes elsewhere after all, or the daemon restarts in the meantime, the copy is left over. It is removed
- * once the slot is healthy on another host.
- *
- * Once this host has requested the slot, its copy may be the authoritative one, whatever its rows show. So it neither
- * removes the copy nor starts another pass until the source has confirmed that it still has the slot.
+ * After a handover request the local copy may be authoritative, even if the local rows do not show that yet. So the
+ * copy is neither removed nor overwritten until the source confirms that it still has the slot.
  */
 #include "core/control/catalog/instances.h"
 #include "core/state/turn.h"
 
-#define ARRIVAL_PASSES 5 /* maximum number of live passes */
+#define ARRIVAL_PASSES 5 /* maximum number of pre-copy passes */
 #define ARRIVAL_SMALL_PASS                                                                         \
-    (UINT64_C(4) << 20) /* After a live pass of fewer bytes, the last pass will be short. */
+    (UINT64_C(4) << 20) /* After a pre-copy pass of fewer bytes, the final copy will be short. */
 #define ARRIVAL_POLL (50 * KITH_MS) /* request interval while the service waits for the handover */
 #define ARRIVAL_KEEPALIVE                                                                          \
-    (2 * KITH_SEC) /* request interval otherwise, such as during the last pass */
+    (2 * KITH_SEC) /* request interval otherwise, such as during the final copy */
 #define ARRIVAL_BACKOFF     (10 * KITH_SEC) /* after the first failure */
 #define ARRIVAL_BACKOFF_MAX (10 * KITH_MIN)
 
@@ -39,17 +38,18 @@ struct arrival {
     struct ulid service, source; /* `source` is the host that has the slot */
     struct slot slot;
     struct ulid instance, successor; /* at the source; on this host */
+    /* The id that the directory's contents keep across moves. */
     struct ulid data;
     enum arrival_step step;
     uint64_t pass_id; /* of the pass under way; 0: none */
     unsigned passes;
-    uint64_t bytes;     /* of the last pass */
+    uint64_t bytes;
     int64_t started_ms; /* start time of the instance that was stopped at the source */
     kith_time next_us, backoff_us;
     /* A job has no running instance during the move, so `instance` is the lineage (id of the data). */
     bool job;
     bool maybe_handed_over; /* the source may have handed the slot over; see above */
-    bool abandoned;         /* the copy is left over; only service, slot and data are reliable */
+    bool abandoned;         /* the copy is left over; only service, slot and lineage are reliable */
 };
 
 struct arrivals { /* valid and empty when zeroed */

@@ -118,6 +118,8 @@ static bool assign_address(struct locals *locals, struct context *c, struct turn
     return done || wanted.address;
 }
 
+/* Assigns an address. Returns true if the instance was refused, or if no plan with that address has been applied
+ * yet. */
 static bool awaits_plan(struct locals *locals, struct context *c, struct turn *t, struct local *i)
 {
     const struct network *n = c->network;
@@ -177,6 +179,7 @@ static bool awaits_owner(struct locals *locals, struct context *c, struct turn *
 
 /* ---- all modes ---- */
 
+/* Confined instances on the host's network share one packet mark per stack (group of services). */
 static uint32_t choose_firewall_mark(struct locals *locals, struct bytes stack)
 {
     uint32_t highest = RULESET_CONFINED;
@@ -188,7 +191,7 @@ static uint32_t choose_firewall_mark(struct locals *locals, struct bytes stack)
             return other->network.mark;
         highest = other->network.mark > highest ? other->network.mark : highest;
     }
-    /* This mark has access to nothing. */
+    /* If the marks are exhausted, use RULESET_CONFINED, which has access to nothing. */
     return highest < RULESET_CONFINED_LAST ? highest + 1 : RULESET_CONFINED;
 }
 

@@ -1,12 +1,12 @@
 #ifndef KITH_CONTROL_ATTACHING_H
 #define KITH_CONTROL_ATTACHING_H
 /*
- * Connects the containers of this host to their private networks.
+ * Attaches the containers of this host to their private networks, like a CNI plugin's address management.
  *
- * Before it starts, a container gets an address from this host's block (a /24), and a link group, which it shares with
- * the containers on the same networks. It starts only when the daemon has applied a plan (the host's network
- * configuration) that contains both. It keeps them across restarts while its networks stay the same. Addresses are
- * assigned round robin, so that other hosts have long forgotten an address before it is reused.
+ * Before a container starts, it gets an address from this host's block (a /24), and a link group: a number shared by
+ * the containers on the same networks. The start waits until the daemon has applied a plan (the host's network
+ * configuration) with that address and group. Both are kept across restarts while the container's networks stay the
+ * same. Addresses are assigned round robin, so that other hosts have long forgotten an address before it is reused.
  */
 #include "core/control/host/local.h"
 

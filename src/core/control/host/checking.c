@@ -68,6 +68,7 @@ static bool has_passed_liveness(const struct local *i)
 /* Sets i->started_ok once the start has succeeded. Returns true on that transition only. */
 static bool confirm_start(struct local *i, kith_time now_us)
 {
+    /* Without a readiness check, the process must stay up for min_up, and listen if its predecessor does. */
     bool healthy = has_readiness(i)
                        ? i->health.healthy && i->health.passes >= i->spec->check.pass
                        : now_us >= i->min_up_at_us && !listening_is_awaited(&i->listening);

@@ -40,8 +40,8 @@ bool checking_on_result(struct context *c, struct turn *t, struct local *i,
                         const struct event_checked *e);
 /* Recomputes the state and writes the row. Call after changing i->waits and the reason. */
 void checking_update_state(struct context *c, struct turn *t, struct local *i);
-/* Whether the instance is out of service for a reason other than a failing readiness check: it is starting up, is
- * damped, or waits for a dependency. */
+/* Whether the instance is kept out of service regardless of its readiness check: its startup check has not passed,
+ * it is damped for flapping, or it waits for a dependency. */
 bool checking_is_excused(const struct local *i);
 
 /* For PHASE_UP. Starts the checks that are due. */

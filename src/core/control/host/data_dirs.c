@@ -10,6 +10,7 @@
 #define DATA_TABLE_LEVEL 2 /* the first members_feature_level() level that has table data */
 #define PUBLISH_RETRY    (1 * KITH_MIN) /* while some members lack that table */
 
+/* The host's id followed by the lineage, 16 bytes each. */
 struct key {
     uint8_t b[32];
 };
@@ -265,7 +266,8 @@ void data_dirs_tick(struct locals *locals, struct context *c, struct turn *t, st
         return;
     const struct volume *volume = volumes_get(&c->catalog.volumes, &i->data);
 
-    if (volume) { /* storage/directory_volumes.h has the row, and deletes what is left behind */
+    /* For a volume, storage/directory_volumes.h writes the row and deletes leftover data. */
+    if (volume) {
         if (i->phase == PHASE_IDLE && !ulid_equal(&volume->home, &c->self))
             i->data = (struct ulid){0};
         return;

@@ -1,10 +1,12 @@
 #ifndef KITH_CONTROL_DISK_LIMIT_H
 #define KITH_CONTROL_DISK_LIMIT_H
 /*
- * resources.limits.disk: the maximum size of an instance's directory. The host measures it periodically, more often
- * near the limit, and for at most one part in DISK_LIMIT_SHARE of the time. It warns from DISK_LIMIT_WARN percent. An
- * instance over the limit is stopped and has failed, since a restart would find the same directory. A manual restart or
- * another version starts it here again; a slot whose data is a cache continues elsewhere.
+ * Enforces resources.limits.disk, the maximum size of an instance's directory. The size is measured periodically, and
+ * more often near the limit. To bound the load, the pause after a measurement is at least DISK_LIMIT_PAUSE_FACTOR times
+ * its duration.
+ *
+ * An instance over the limit is stopped and marked as failed, since a restart would find the same directory. A manual
+ * restart or a new version starts it here again. If its data is only a cache, it is rescheduled to another host.
  */
 #include "core/control/common/context.h"
 

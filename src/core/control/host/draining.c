@@ -6,7 +6,8 @@
 #include "core/control/placement/hold.h"
 #include "core/control/services/values.h"
 
-#define DRAIN_CHECK_NUMBER (UINT64_C(1) << 56) /* higher than any number that checking.c uses */
+/* Identifies this module's check results; higher than any number that health_probes.c uses. */
+#define DRAIN_CHECK_NUMBER (UINT64_C(1) << 56)
 
 /* Whether an instance of the service has left the lookups but still runs, as during a move. Dependents may have been
  * started with its address. */

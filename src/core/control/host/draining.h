@@ -1,10 +1,10 @@
 #ifndef KITH_CONTROL_DRAINING_H
 #define KITH_CONTROL_DRAINING_H
 /*
- * Delays the stop signal of an instance while another instance serves. The instance is first removed from lookups for
- * `stop.after`, so that a client that has just looked it up is still served; an instance that yields its slot to a
- * successor has already had that time (yield.h). Then the host waits for the in-flight requests, up to the grace
- * period.
+ * Connection draining: delays an instance's stop signal, provided that another instance of the service is serving.
+ * First the instance is removed from service discovery for `stop.after`, so that clients that have just resolved it are
+ * still served. An instance that has already left discovery for a successor skips this delay. Then the host waits for
+ * the in-flight requests, up to the grace period.
  */
 #include "core/control/host/local.h"
 

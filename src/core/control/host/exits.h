@@ -10,7 +10,7 @@
  */
 #include "core/control/common/context.h"
 
-#define EXITS_LEASE_LOST "lost its lease" /* local.abort_reason of a job's run */
+#define EXITS_LEASE_LOST "lost its lease" /* The abort_reason of a job run whose lease was lost. */
 
 struct local;
 struct locals;

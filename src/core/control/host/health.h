@@ -1,15 +1,14 @@
 #ifndef KITH_CONTROL_HEALTH_H
 #define KITH_CONTROL_HEALTH_H
 /*
- * When to check an instance, and what the results mean: healthy after `pass` consecutive successes, unhealthy after
- * `fail` consecutive failures. Checks run more often until it is first healthy, so that others do not wait for it
- * longer than necessary. Pure; checking.h runs the checks.
+ * The schedule and thresholds of one health check: healthy after `pass` consecutive successes, unhealthy after `fail`
+ * consecutive failures. A starting instance is checked more often, so that its dependents wait no longer than
+ * necessary. No I/O; health_probes.h runs the checks.
  *
- * Each interval is up to 10 % shorter or longer than `every`, so that instances that started together are not always
- * checked together. The jitter is derived from `salt` and the check's number, and does not use the host's random
- * generator.
+ * The interval has a jitter of 10 %, so that instances that started together are not always checked together. The
+ * jitter is derived from `jitter_seed` and the check's number, not from the host's random generator.
  *
- * One check runs at a time. Its result carries its number; a result with any other number is stale.
+ * One check runs at a time. A result whose number is not `check_number` is stale.
  */
 #include "core/wire/gen/service.h"
 #include "lib/base/time.h"

@@ -111,8 +111,8 @@ static const struct local *find_slot_sibling(const struct locals *locals, const 
     return NULL;
 }
 
-/* Refuses the instance if another one of its slot is up here: the placement should name that one. An instance that
- * is stopping is waited for instead. */
+/* Refuses the instance if its slot already has a running instance here, which the placement should name instead. A
+ * stopping instance causes a wait, not a refusal. */
 static bool refuse_duplicate(struct locals *locals, struct context *c, struct turn *t,
                              struct local *i)
 {
@@ -125,6 +125,7 @@ static bool refuse_duplicate(struct locals *locals, struct context *c, struct tu
     return true;
 }
 
+/* Creates the local instance for a placement, as pending or refused, or updates the existing instance. */
 static void admit_placement(struct locals *locals, struct context *c, struct turn *t,
                             const struct service *s, const struct placement *p)
 {
@@ -190,6 +191,7 @@ static void reset_backoff(const struct context *c, const struct turn *t, struct 
     i->retry_us = t->now_us;
 }
 
+/* Whether a stateful instance must wait for state synchronization after a daemon restart (see host.h). */
 static bool awaits_cluster_state(struct context *c, struct turn *t, struct local *i,
                                  kith_time *at_us)
 {
@@ -205,6 +207,7 @@ static bool awaits_cluster_state(struct context *c, struct turn *t, struct local
     return true;
 }
 
+/* Starts a pending instance if all preconditions hold. Lowers *at_us to when to try again. */
 static void try_start(struct place *place, struct locals *locals, struct context *c, struct turn *t,
                       struct local *i, kith_time *at_us)
 {
@@ -304,6 +307,7 @@ static void set_being_replaced(struct context *c, struct turn *t, struct local *
     local_write(c, t, i);
 }
 
+/* A healthy instance is restarted only once the preflight check has passed and the new version's volumes are ready. */
 static bool is_successor_ready(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);

@@ -1,16 +1,18 @@
 #ifndef KITH_CONTROL_HOST_H
 #define KITH_CONTROL_HOST_H
 /*
- * The instances on this host. The host has the final decision: it admits the placements that fit into its actual free
- * capacity and refuses the others. Its own instance rows are authoritative.
+ * The reconciliation loop for the instances on this host, comparable to the kubelet. A slot is one replica of a
+ * service, and its placement is the scheduler's row that assigns it a host and an instance id. The host admits the
+ * placements that fit its actual free capacity and refuses the others. Its own instance rows are authoritative.
  *
- * An instance runs as long as its slot's placement names it and its service should run. When the placement changes, it
- * yields (yield.h). When its service is stopped or removed, or the cluster halts, it stops in dependency order
- * (host_order.h). When the host leaves, other hosts take over first where they can. At start the host adopts the
- * instances that still run (adopt.h). It restarts the missing ones after HOST_RESTART_DELAY, which gives other hosts
- * time to report that they have moved. One with persistent data may have been replaced, and would accept writes that
- * nobody reads again. It also waits until the host has caught up, but at most HOST_CATCH_UP, since the host may be
- * isolated.
+ * An instance runs as long as its slot's placement names it and its service should run. If the placement changes, the
+ * instance gives way to its successor (yield.h). If the service is stopped or removed, or the cluster halts, instances
+ * stop in dependency order (dep_order.h). If the host leaves, other hosts take over first where they can.
+ *
+ * A restarted daemon adopts the instances that still run (adopt.h). Missing instances restart after HOST_RESTART_DELAY,
+ * so that the host can first learn whether they were rescheduled. A stateful instance also waits until the cluster
+ * state has been synchronized: if it was replaced, its writes would be lost. That wait ends after
+ * HOST_CATCH_UP_TIMEOUT, since the host may be isolated.
  */
 #include "core/control/common/context.h"
 

@@ -27,6 +27,7 @@ static const struct start_dependency *find_unmet_dependency(const struct context
     const struct service *s = catalog_get(&c->catalog, &i->service);
     kith_time cold_until_us = c->started_us + START_ORDER_BOOT_WAIT;
 
+    /* depends_on is checked once per version and manual restart, not after each crash. */
     if (!i->spec->depends_on_n || !s ||
         (ulid_equal(&i->ordered_spec, &i->spec_id) && i->ordered_stamp == s->row.restart_stamp))
         return NULL;
@@ -34,6 +35,7 @@ static const struct start_dependency *find_unmet_dependency(const struct context
         return start_order_has_begun(s, &i->spec_id, &i->id)
                    ? NULL
                    : start_order_find_unmet(&c->catalog, i->spec);
+    /* This version was adopted from the previous daemon, so the wait is limited. */
     if (t->now_us >= cold_until_us)
         return NULL;
     *at_us = kith_time_min(*at_us, cold_until_us);
@@ -89,7 +91,7 @@ static enum need_status status_of_need(const struct context *c, const struct edg
     /* Until then, rows of other hosts may be missing. */
     kith_time lost_at_us = c->started_us + HOST_RESTART_DELAY;
 
-    /* A `held` edge would close a dependency cycle, and is not enforced. */
+    /* An ignored edge would close a dependency cycle, and is not enforced. */
     if (e->ignored || (e->to && (!service_must_keep_serving(&c->catalog, e->to) ||
                                  service_is_ready(&c->catalog, e->to, now_us, at_us))))
         return NEED_AVAILABLE;
@@ -130,6 +132,7 @@ struct missing_needs {
     uint32_t count;
     bool has_new;           /* one of them was not missing before */
     struct bytes stops_for; /* the dependency whose loss stops the instance; empty: none */
+    /* The dependency whose return restarts the instance; empty: none. */
     struct bytes restarts_for;
 };
 

@@ -1,15 +1,15 @@
 #ifndef KITH_CONTROL_HOST_NEEDS_H
 #define KITH_CONTROL_HOST_NEEDS_H
 /*
- * How a local instance reacts to the services that it needs: it starts when they are available, and when one is lost it
- * does what `on_loss` specifies for that edge. Each host decides for its own instances, from its own view.
+ * Enforces the dependencies (`needs` and `depends_on`) of an instance on this host. The instance starts when they are
+ * available. If a needed service is lost later, the dependency's `on_loss` policy applies. Each host decides from its
+ * own view of the cluster.
  *
- * A service is lost when none of its instances serves. If the host of a healthy instance is only considered dead, that
- * must first last for SERVICE_STABLE_TIME. The service is back when a dependent instance could start
- * (service_is_ready()); between these two states nothing changes. One-time work, and a service that sleeps until it is
- * called, are never lost.
+ * A service is lost when none of its instances serves. If the only cause is a host that is considered dead, this must
+ * last for SERVICE_STABLE_TIME. The service is available again when service_is_ready() holds; between these two states
+ * nothing changes. One-shot tasks, and services that are scaled to zero until called, are never lost.
  *
- * An instance's row records what it waits for, so a restarted daemon continues from there.
+ * The instance's row lists the awaited services, so a restarted daemon can continue.
  */
 #include "core/control/common/context.h"
 

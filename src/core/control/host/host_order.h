@@ -12,6 +12,7 @@
 uint32_t host_order_list_unmet(const struct context *c, const struct service_spec *spec,
                                kith_time now_us, struct arena *mem, const struct bytes **ret_names,
                                kith_time *at_us);
+/* Whether all dependents that must stop before this service have exited. */
 bool host_order_may_stop(const struct context *c, const struct service *s);
 
 #endif

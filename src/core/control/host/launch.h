@@ -1,6 +1,7 @@
 #ifndef KITH_CONTROL_LAUNCH_H
 #define KITH_CONTROL_LAUNCH_H
-/* What an instance is started with: its ports, its command line and its environment. */
+/* Builds the launch parameters of an instance: its ports, and its command line and environment with all ${...}
+ * variables expanded. */
 #include "core/control/host/local.h"
 
 struct context;

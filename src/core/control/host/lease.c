@@ -269,8 +269,8 @@ static void release_lease(struct locals *locals, struct context *c, struct turn 
         l->releasing = false;
         return;
     }
-    want.number =
-        current.ours ? want.number + 1 : 0; /* the first row is deleted with its service */
+    /* The row keyed by service id may have been deleted with its service. */
+    want.number = current.ours ? want.number + 1 : 0;
     want.ended = true;
     request_lease(locals, t, i, LEASE_RELEASING, &want, by_name.ours ? by_name.row.number + 1 : 0,
                   at_us);

@@ -22,7 +22,7 @@
 #include "lib/base/plant.h"
 
 #define SIGNAL_KILL 9
-#define NOT_STARTED 127 /* the status that shells give */
+#define NOT_STARTED 127 /* as in shells, for a command that is not found */
 
 void lifecycle_signal(struct turn *t, const struct ulid *id, int signal)
 {
@@ -93,6 +93,8 @@ static void start_process(struct context *c, struct turn *t, struct local *i)
     arena_deinit(&mem);
 }
 
+/* Has the daemon test whether the chosen ports are free. lifecycle_on_ports_checked() receives the ports that are in
+ * use. */
 static void check_ports(struct context *c, struct turn *t, struct local *i)
 {
     i->phase = PHASE_CLAIMING;

@@ -5,7 +5,7 @@
 #include "core/control/host/local.h"
 #include "core/control/host/rebind.h"
 
-/* This module's check numbers. checking.c and draining.c use lower ones. */
+/* The numbers that identify this module's check results. health_probes.c and request_drain.c use lower numbers. */
 #define OWN_SOCKETS         (UINT64_C(2) << 56)
 #define PREDECESSOR_SOCKETS (UINT64_C(3) << 56)
 

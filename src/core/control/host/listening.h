@@ -1,9 +1,10 @@
 #ifndef KITH_CONTROL_LISTENING_H
 #define KITH_CONTROL_LISTENING_H
 /*
- * Delays a replacement until it listens. Many applications take longer than min_up to open their port. So a new
- * instance without any check does not take over while its predecessor on this host listens on a TCP port and the new
- * instance does not. A version that never listens is rolled back like a version that never becomes healthy.
+ * An implicit readiness check for rolling updates of services that define no checks. Many applications take longer than
+ * min_up (the minimum uptime of a successful start) to open their port. So if the old instance on this host listens on
+ * a TCP port, the new instance takes over only when it listens too. A version that never listens is rolled back like a
+ * version that never becomes healthy.
  */
 #include "core/wire/event.h"
 #include "lib/base/time.h"

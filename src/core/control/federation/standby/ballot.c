@@ -44,6 +44,8 @@ static bool is_free(const struct observed_lease *lease, const struct turn *t)
     return lease_expiry_us(lease) <= t->now_us;
 }
 
+/* The holder may renew in the same or a higher epoch (stored in `fence`). Another cluster needs a higher epoch and
+ * an expired lease. */
 static bool may_grant(const struct observed_lease *lease, const struct turn *t,
                       const struct ulid *cluster, uint64_t epoch)
 {

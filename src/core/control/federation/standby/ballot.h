@@ -1,20 +1,21 @@
 #ifndef KITH_CONTROL_BALLOT_H
 #define KITH_CONTROL_BALLOT_H
 /*
- * Automatic takeover of a realm (realms.h). Three clusters vote on which of two runs it, so a lost or partitioned
- * cluster is replaced without an operator, and two clusters are never active together.
+ * Automatic failover of a realm: a group of services and keys with an active and a standby cluster (realms.h). These
+ * two partners and a third cluster, the arbiter, elect the active cluster by majority, so both are never active
+ * together.
  *
- * Each cluster has one vote: a lease, decided by a majority of its own voters (host/lease.h), that names the holder and
- * the epoch. The first gateway of the active cluster requests all three votes every BALLOT_RENEW. With two of them, the
- * cluster is active until BALLOT_TERM after the request, and then stops. No other cluster gets a vote until
- * BALLOT_VOTE_TTL after it was granted. That period starts later, and is longer even if clock rates differ by 10 %. The
- * standby becomes a candidate when its own vote is free again: it first requests the third cluster's vote, then takes
- * its own, and raises the epoch. So no vote is bound to a candidate that does not win, and no vote has two holders in
- * one epoch.
+ * Each cluster's vote is a lease, decided by consensus within that cluster (host/lease.h), that names the holder and
+ * the epoch. The top-ranked gateway of the active cluster requests all three votes every REALM_VOTE_RENEW. Two votes
+ * keep the cluster active until REALM_VOTE_TERM after the request. A vote cannot go to another cluster until
+ * REALM_VOTE_TTL after its grant, which is later even if clock rates differ by 10 %.
  *
- * A new first gateway does not know when its predecessor last requested the votes, and has BALLOT_GRACE to obtain them.
- * Nothing depends on the votes until both other clusters have reported that they can vote. From then on the realm is
- * "armed".
+ * The standby becomes a candidate when the lease of its own vote expires. With a higher epoch, it first requests the
+ * arbiter's vote, and only then takes its own. So a losing candidate does not tie up its own vote, and no vote has two
+ * holders in one epoch.
+ *
+ * A new top-ranked gateway does not know when the votes were last renewed, and has REALM_VOTE_GRACE to obtain them.
+ * Votes are enforced only once the realm is "armed": both other clusters have confirmed that they can vote.
  */
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/federation/bridge_rows.h"
@@ -48,14 +49,14 @@ struct ballots {               /* valid when zeroed */
     } voters[BALLOT_VOTERS];
 };
 
-/* Runs on the first (top-ranked connected) gateway. Updates `lapsed` (no majority) and `armed` in the realm's row,
- * and takes over if this cluster wins the vote. `handed_over`: the other cluster has reported that it is the standby
- * in this epoch. Returns when to call again. */
+/* Runs on the bridge's top-ranked gateway. Records in the realm's row whether the realm is armed and whether the
+ * majority is lost, and takes over if this cluster wins the vote. `handed_over`: the partner has reported that it is
+ * the standby in this epoch. Returns when to call again. */
 kith_time ballot_reconcile(struct ballots *votes, struct bridges *b, struct context *c,
                            struct turn *t, struct realm *realm, const struct bridge *bridge,
                            bool handed_over);
 
-/* Handle bridge_vote (request) and bridge_vote_told (response) from another cluster. */
+/* Handle a vote request and a vote response from another cluster. */
 void ballot_on_request(struct bridges *b, struct context *c, struct turn *t,
                        const struct bridge_link *from, struct bytes payload);
 void ballot_on_response(struct bridges *b, struct context *c, struct turn *t,

@@ -242,7 +242,7 @@ static uint32_t part_end(const struct copies *s, unsigned part)
     return part + 1 < COPIES_PARTS ? lower_bound(s, (uint64_t)(part + 1) << 56) : s->count;
 }
 
-/* Lists the ids and hashes of all rows in the parts that differ, for as many whole parts as fit. */
+/* Lists the ids and hashes of all rows in the buckets that differ, for as many whole buckets as fit. */
 static void write_parts(const struct copies *s, const bool *differs, struct bridge_copy_told *ret,
                         struct arena *mem)
 {
@@ -397,7 +397,7 @@ static bool is_listed(const uint64_t *ids, uint32_t n, uint64_t id)
     return low < n && ids[low] == id;
 }
 
-/* The message lists its parts completely, so a local row of these parts that is not listed was deleted. */
+/* The message lists whole buckets, so a local row that is missing from its bucket's list was deleted. */
 static void delete_unlisted(const struct copies *s, struct context *c, struct turn *t,
                             const struct realm *realm, const struct bridge_copy_told *msg,
                             struct arena *mem)

@@ -1,12 +1,12 @@
 #ifndef KITH_CONTROL_COPIES_H
 #define KITH_CONTROL_COPIES_H
 /*
- * Anti-entropy for the rows of a realm (realms.h) that two clusters replicate: its keys, its roles, and everything
- * about its services except where they run. The writer and time of a row are local to each cluster, so rows are
- * compared by (table, key, value): first a digest of all rows, then one for each of COPIES_PARTS parts by the hash of
- * (table, key), then the individual hashes. So only the differences are transferred.
+ * A hashed snapshot of the rows of a realm (a failover group that two clusters replicate, realms.h), for anti-entropy.
+ * It covers the realm's keys, roles and service definitions, but not placements. Row versions are local to each
+ * cluster, so rows are compared by (table, key, value), as in a Merkle tree: first the digest of all rows, then the
+ * digests of REALM_SNAPSHOT_BUCKETS hash buckets, then the row hashes. Only differing rows are transferred.
  *
- * Rows that a residency rule keeps here are excluded from the set, in both directions.
+ * Rows that a data residency rule withholds from the other cluster are left out of the snapshot.
  */
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/federation/bridge_rows.h"
@@ -42,7 +42,7 @@ void copies_collect(struct copies *ret, const struct context *c, const struct tu
 void copies_audit_withheld(const struct context *c, const struct turn *t, const struct realm *realm,
                            const struct bridge *bridge);
 
-/* Fills *ret with the requested rows, and with the row hashes of the parts whose digests differ. Allocates in mem.
+/* Fills *ret with the requested rows, and with the row hashes of the buckets whose digests differ. Allocates in mem.
  * The caller sets the realm's name. */
 void copies_respond(const struct copies *s, const struct bridge_copy_ask *request,
                     struct bridge_copy_told *ret, struct arena *mem);
@@ -50,8 +50,8 @@ void copies_respond(const struct copies *s, const struct bridge_copy_ask *reques
 bool copies_diff(const struct copies *before, const struct copies *now,
                  struct bridge_copy_told *ret, struct arena *mem);
 
-/* Applies the received rows that belong to the realm. A local write newer than the realm's as_of_ms is preserved as
- * a conflict. Returns the number of rows still to fetch, and their ids in *ret_want. */
+/* Applies the received rows that belong to the realm. A local write that was too late to be replicated before a
+ * takeover is preserved as a conflict. Returns the number of rows still to fetch, and their ids in *ret_missing. */
 uint32_t copies_apply(struct copies *s, struct context *c, struct turn *t,
                       const struct realm *realm, const struct bridge_copy_told *msg,
                       uint64_t **ret_want, struct arena *mem);

@@ -38,8 +38,8 @@ void drills_drop_keys(struct context *c, struct turn *t, const struct realm *rea
     arena_deinit(&mem);
 }
 
-/* Returns the number of the drill's services, and removes them if `ends`. *ret_healthy: each has its desired number
- * of healthy instances. */
+/* Returns the number of the drill's services, and removes them if `must_end`. *ret_healthy: each has its desired
+ * number of healthy instances. */
 static uint32_t check_services(struct context *c, struct turn *t, const struct realm *realm,
                                bool ends, bool *ret_healthy)
 {
@@ -79,6 +79,7 @@ kith_time drills_reconcile(struct context *c, struct turn *t, struct realm *real
     uint32_t n = check_services(c, t, realm, ends, &healthy);
 
     if (!ends && n && healthy && !r->drill_took_ms) {
+        /* Stored plus 1, because 0 means "not healthy yet". */
         r->drill_took_ms = (uint64_t)(now_ms - r->drill_ms) + 1;
         effect_log(t->out, LOG_INFO_,
                    "realm " BYTES_FMT ": in the drill all services were healthy after %lld s",

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* ---- agreement ---- */
+/* ---- replication lag ---- */
 
 /* Records the current local digest. */
 static void record_digest(struct agreement *a, uint64_t digest, kith_time now_us)
@@ -173,7 +173,8 @@ void realm_work_on_request(struct context *c, struct turn *t, const struct bridg
     arena_deinit(&mem);
 }
 
-/* Updates the list of rows to fetch: a listing of parts replaces it, and received rows leave it. */
+/* Updates the ids of the rows to fetch. A bucket listing replaces all ids; otherwise the ids of the received rows
+ * are removed. */
 static void update_wants(struct realm_work *w, const struct bridge_copy_told *msg, uint64_t *want,
                          uint32_t want_n)
 {

@@ -12,12 +12,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* ---- agreement ---- */
+/* ---- replication lag ---- */
 
 /*
- * Tracks whether two clusters have the same copy of a realm, from the digests that each sends once a second. One copy
- * lags by the latency between them, so during writes they are never equal at the same instant. They agree if the other
- * cluster has a state that this one had less than AGREEMENT_LAG ago.
+ * Tracks whether the two clusters' copies of a realm agree, from the digests that each sends once a second. Under
+ * continuous writes the copies are never equal at the same instant. So they agree if the remote digest was the local
+ * digest less than REALM_SYNC_MAX_LAG ago.
  */
 
 #define AGREEMENT_LAG    (3 * KITH_SEC) /* a longer lag is reported */
@@ -61,8 +61,8 @@ struct realm_work {
     kith_time scanned_us; /* the last scan; 0: never */
     uint64_t sent_hash;   /* hash of the last bridge_realm message sent */
     kith_time sent_us;
-    /* The other cluster's state, from its last bridge_realm message. `fetching` (`waits` in rows and messages): it
-     * is taking over, and still lacks rows. */
+    /* The remote cluster's last reported state. `remote_fetching`: that cluster is taking over, and still lacks
+     * rows. */
     bool received, active, fetching, withheld;
     uint64_t epoch, digest;
     kith_time received_us;
@@ -79,17 +79,17 @@ struct realm_work {
 void realm_work_deinit(struct realm_work *w);
 /* The earliest time for the next realm_work_scan(). */
 kith_time realm_work_scan_at(const struct realm_work *w);
-/* Rebuilds w->copies. Sends the changes over `push` unless it is NULL. */
+/* Rebuilds rs->snapshot. Sends the changes over the link `push` unless it is NULL. */
 void realm_work_scan(struct realm_work *w, const struct context *c, struct turn *t,
                      const struct realm *realm, const struct bridge *bridge,
                      const struct bridge_link *push);
-/* Whether this cluster currently replicates from the other one. */
+/* Whether this cluster currently copies rows from the remote cluster: as the standby, or to complete a takeover. */
 bool realm_work_is_follower(const struct realm_work *w, const struct realm_row *r);
 /* Requests the rows that differ, and completes a pending takeover once none do. Returns when to call again. */
 kith_time realm_work_catch_up(struct realm_work *w, struct turn *t, struct realm *realm,
                               const struct bridge_link *up);
 
-/* Handle bridge_copy_ask and bridge_copy_told from the other cluster. */
+/* Handle the remote cluster's request for rows, and the rows that it sends. */
 void realm_work_on_request(struct context *c, struct turn *t, const struct bridge_link *from,
                            struct bytes payload);
 void realm_work_on_rows(struct realm_work *w, struct context *c, struct turn *t,

@@ -75,7 +75,7 @@ static bool has_local_rows(struct realm_work *w, const struct context *c, const 
     return w->copies.count > 0;
 }
 
-/* The active cluster chooses the third voting cluster, whose bridge may have another name here. */
+/* The active cluster chooses the arbiter (the third voting cluster), whose bridge may have another name here. */
 static void update_third_voter(struct turn *t, struct realm_row *r, const struct bridge_realm *msg,
                                struct arena *mem)
 {
@@ -352,6 +352,7 @@ static kith_time reconcile_realm(struct realm_work *w, struct bridges *b, struct
         at_us =
             kith_time_min(at_us, ballot_reconcile(&w->ballot, b, c, t, realm, bridge, handed_over));
 
+    /* Connected hosts do the rest. If no host is connected, the top-ranked gateway handles the timeouts. */
     if (!up && (!is_first_gateway || bridge_state_is_up(t, c->catalog.members, bridge->name)))
         return at_us;
     at_us = kith_time_min(at_us, expire_handover(w, t, realm));

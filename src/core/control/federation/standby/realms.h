@@ -1,27 +1,29 @@
 #ifndef KITH_CONTROL_REALMS_H
 #define KITH_CONTROL_REALMS_H
 /*
- * Realms: services and keys that the active one of two bridged clusters runs and writes, while the standby keeps a copy
- * (copies.h). Each side has a row for the realm (catalog/realm_rows.h). The active side changes only with the epoch,
- * and a side that sees a higher epoch follows it:
+ * Active/standby failover between two peered (bridged) clusters. A realm is a group of services, keys, queues and roles
+ * that the active cluster runs and writes, and the standby replicates. Each cluster has a row for the realm
+ * (catalog/realm_rows.h). The roles change only with a new epoch, and the higher epoch wins.
  *
- *   planned  A user requests the takeover at the standby, which notifies the active cluster. That one stops the
- *            services and refuses writes; REALMS_QUIESCE after the last instance exits, it raises the epoch and becomes
- *            the standby. The other one starts when its copy is equal. So nothing is lost, and both are never active.
- *            If the bridge fails before the epoch is raised, the active cluster continues
- *   lost     The other side is gone: a user makes the standby raise the epoch. If the other side is alive after all, it
- *            stops when it sees that, and its writes in the meantime are kept as conflicts
+ * Planned takeover: a user requests it at the standby. The active cluster stops the services and refuses writes.
+ * REALMS_QUIESCE after the last instance exits, it raises the epoch and becomes the standby. The new active cluster
+ * starts the services once its copy is complete. So nothing is lost, and both are never active. If the bridge fails
+ * before the epoch is raised, the active cluster resumes.
  *
- * Fencing numbers (host/lease.h) are based on clocks, which may differ between clusters. So each takeover adds
- * REALMS_FENCE to them: they increase even while the previously active cluster, unaware of the takeover, issues more.
+ * Forced takeover (--lost): a user makes the standby raise the epoch. If the old active cluster is still alive, it
+ * stops when it receives the new epoch, and its unreplicated writes are kept as conflicts.
  *
- * The first gateway sends changes immediately, and a digest every second. A side whose digest differs requests the
- * difference: losses are repaired, and after a long partition only the difference is transferred.
+ * Fencing numbers (host/lease.h) are based on clocks, which may differ between clusters. Each takeover adds
+ * REALMS_FENCE_STEP, so new numbers exceed any that the old active cluster still issues.
+ *
+ * The top-ranked gateway sends changes immediately. Digests, sent every second, let anti-entropy repair losses
+ * (realm_sync.h).
  */
 #include "core/control/federation/standby/copies.h"
 
-#define REALMS_HEARTBEAT       (1 * KITH_SEC)
-#define REALMS_QUIESCE         (1 * KITH_SEC) /* for writes by hosts that have not yet seen the handover */
+#define REALMS_HEARTBEAT (1 * KITH_SEC)
+#define REALMS_QUIESCE   (1 * KITH_SEC) /* for writes by hosts that have not yet seen the handover */
+/* A handover is cancelled if the standby does not repeat its request within this time. */
 #define REALMS_SILENCE_TIMEOUT (5 * KITH_SEC)
 /* A requested takeover that has not begun by then is aborted. */
 #define REALMS_TAKEOVER_TIMEOUT (120 * KITH_SEC)
@@ -50,7 +52,7 @@ kith_time realms_invalidate(struct realms *r);
 kith_time realms_reconcile(struct bridges *b, struct context *c, struct turn *t,
                            const struct bridge *bridge, const struct bridge_link *up);
 
-/* Handle bridge_realm and bridge_copy_told from the other cluster. */
+/* Handle the remote cluster's realm status, and the rows that it sends. */
 void realms_on_state(struct realms *r, struct context *c, struct turn *t,
                      const struct bridge_link *from, struct bytes payload);
 void realms_on_rows(struct realms *r, struct context *c, struct turn *t,
