@@ -254,7 +254,8 @@ def generate(proto: pathlib.Path) -> dict[str, str]:
     homes: dict[str, str] = {}
     for path in proto.glob("*.toml"):
         raw = tomllib.loads(path.read_text(encoding="utf-8"))
-        homes |= {item["name"]: path.stem for what in ("enum", "struct", "message") for item in raw.get(what, [])}
+        homes |= {item.get("c_name", item["name"]): path.stem
+                  for what in ("enum", "struct", "message") for item in raw.get(what, [])}
     for file in files:
         for name in [enum.name for enum in file.enums] + [struct.name for struct in file.structs]:
             if name in homes:

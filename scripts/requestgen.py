@@ -19,7 +19,7 @@ ARGUMENTS = {"control": "c", "turn": "t", "in": "in", "payload": "in->payload", 
 
 
 def kind_of(message: Message) -> str:
-    return f"WIRE_{message.name.upper()}"
+    return f"WIRE_{message.c_name.upper()}"
 
 
 def includes(messages: Iterable[Message]) -> str:
@@ -40,7 +40,7 @@ def senders(declared: Declarations) -> str:
 def permission_row(message: Message, permission: Permission) -> str:
     members = [f".kind = {kind_of(message)}", f".scope = SCOPE_{permission.scope.upper()}", *rule_members(permission)]
     if permission.scope == "named":
-        members.append(f".name_at = offsetof(struct {message.name}, {permission.name})")
+        members.append(f".name_at = offsetof(struct {message.c_name}, {message.c_fields[permission.name]})")
     if permission.scope == "function":
         members.append(f".find = {permission.name}")
     return f"    {{{', '.join(members)}}},\n"
@@ -66,9 +66,9 @@ def dispatch(declared: Declarations) -> str:
             continue
         known = ARGUMENTS | {"kind": kind_of(message)}
         arguments = ", ".join(known.get(name, f"&c->{name}") for name in message.handler.arguments or STANDARD_ARGUMENTS)
-        functions += (f"static void dispatch_{message.name}({HANDLER_PARAMETERS}, bool forwarded)\n{{\n"
+        functions += (f"static void dispatch_{message.c_name}({HANDLER_PARAMETERS}, bool forwarded)\n{{\n"
                       f"    (void)c, (void)t, (void)in, (void)forwarded;\n    {message.handler.function}({arguments});\n}}\n\n")
-        members = [f".call = dispatch_{message.name}"]
+        members = [f".call = dispatch_{message.c_name}"]
         members += [".forwardable = true"] if message.forwardable else []
         members += [".ignore_forgotten = true"] if message.ignore_forgotten else []
         cases += f"    case {kind_of(message)}:\n        return (struct handler){{{', '.join(members)}}};\n"
@@ -77,7 +77,7 @@ def dispatch(declared: Declarations) -> str:
 
 
 def bound_field(route: Route, message: Message, field: str, source: str) -> str:
-    offset = f".offset = offsetof(struct {message.name}, {field})"
+    offset = f".offset = offsetof(struct {message.c_name}, {message.c_fields[field]})"
     if source.startswith("{"):
         return f"{{.source = FIELD_FROM_PATH, {offset}, .arg = {route.path_parameters.index(source[1:-1])}}}"
     origin = "FLAG" if message.field_types[field] == "bool" else "QUERY"
@@ -88,10 +88,10 @@ def plain_request(route: Route, message: Message) -> str:
     members = [f".kind = {kind_of(message)}", f".reply = native_{route.table['reply']}"]
     body = route.table.get("read_body")
     if body is True:
-        members += [f".body = &{message.name}_struct"]
+        members += [f".body = &{message.c_name}_struct"]
     elif body:
         members += [f".body = &{message.field_types[body].removeprefix('struct:')}_struct",
-                    f".body_at = offsetof(struct {message.name}, {body})"]
+                    f".body_at = offsetof(struct {message.c_name}, {message.c_fields[body]})"]
     if fields := [bound_field(route, message, *pair) for pair in route.table.get("bind", {}).items()]:
         members += [f".fields = {{{', '.join(fields)}}}", f".fields_n = {len(fields)}"]
     return f"&(const struct plain_request){{{', '.join(members)}}}"

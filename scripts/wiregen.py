@@ -44,14 +44,14 @@ LANES = "wire_lane"  # the enum that gives the lanes their numbers
 # The keys of a message that scripts/requestgen.py reads.
 REQUEST_KEYS = {"sender", "permission", "handler", "served_by", "forwardable", "ignore_forgotten", "route"}
 ITEM_KEYS = {
-    "enum": {"name", "doc", "values"},
-    "struct": {"name", "doc", "layout", "fields"},
-    "message": {"name", "doc", "kind", "lane", "fields", "since", *REQUEST_KEYS},
+    "enum": {"name", "c_name", "doc", "values"},
+    "struct": {"name", "c_name", "doc", "layout", "fields"},
+    "message": {"name", "c_name", "doc", "kind", "lane", "fields", "since", *REQUEST_KEYS},
 }
-VALUE_KEYS = {"id", "name", "doc", "since"}
+VALUE_KEYS = {"id", "name", "c_name", "doc", "since"}
 FIELD_KEYS = {
     "id", "name", "type", "doc", "since", "required", "optional", "secret", "open", "max", "max_items", "min",
-    "max_value", "change", "needs", "level", "names",
+    "max_value", "change", "needs", "level", "names", "c_name",
 }
 # Every field of this struct, and of the structs inside it, declares the keys of RULES and `level`: see core/wire/value.h.
 RULED = "service_spec"
@@ -78,6 +78,8 @@ class Field:
         self.where = f"{owner.where}.{self.name}"
         need_keys(self.where, raw, FIELD_KEYS, {"id", "name", "type"})
         check_name(self.where, self.name)
+        self.c_name = raw.get("c_name", self.name)
+        check_name(self.where, self.c_name)
         self.id = need_int(self.where, raw, "id", 1, MAX_KEY)
         self.doc = raw.get("doc", "")
         self.since = raw.get("since", 1)
@@ -138,7 +140,7 @@ class Field:
         if self.type in INTS:
             return INTS[self.type][0]
         if self.ref:
-            return f"{self.type} {self.ref}"
+            return f"{self.type} {self.target.c_name}"
         return PLAIN[self.type]
 
     def text(self):
@@ -164,6 +166,8 @@ class Item:
         self.doc = raw.get("doc", "")
         need_keys(self.where, raw, ITEM_KEYS[what], {"name"})
         check_name(self.where, self.name)
+        self.c_name = raw.get("c_name", self.name)
+        check_name(self.where, self.c_name)
 
 
 class Enum(Item):
@@ -182,7 +186,7 @@ class Enum(Item):
         self.values = sorted(self.values, key=lambda v: v["id"])
 
     def constant(self, value):
-        return f"{self.name}_{value['name']}".upper()
+        return f"{self.c_name}_{value.get('c_name', value['name'])}".upper()
 
 
 class Struct(Item):
@@ -201,6 +205,7 @@ class Struct(Item):
             raise Bad(f"{self.where}: no fields")
         unique(self.where, "id", [f.id for f in self.fields])
         unique(self.where, "field name", [f.name for f in self.fields])
+        unique(self.where, "C name", [f.c_name for f in self.fields])
         if self.array:
             self.check_array()
 
@@ -378,13 +383,13 @@ def banner(file):
 
 
 def enum_h(enum):
-    out = comment(enum.doc) + f"enum {enum.name} {{\n"
+    out = comment(enum.doc) + f"enum {enum.c_name} {{\n"
     for value in enum.values:
         doc = f" /* {value['doc']} */" if value.get("doc") else ""
         out += f"    {enum.constant(value)} = {value['id']},{doc}\n"
     out += "};\n\n"
-    out += f"extern const struct wire_enum {enum.name}_enum;\n"
-    out += f"const char *{enum.name}_name(enum {enum.name} v); /* \"?\" for a number without a name */\n\n"
+    out += f"extern const struct wire_enum {enum.c_name}_enum;\n"
+    out += f"const char *{enum.c_name}_name(enum {enum.c_name} v); /* \"?\" for a number without a name */\n\n"
     return out
 
 
@@ -392,10 +397,10 @@ def field_h(field):
     doc = " ".join([field.doc, *bounds(field)]).strip()
     out = comment(doc, "    ")
     if field.list:
-        return out + f"    const {field.c_type()} *{field.name};\n    uint32_t {field.name}_n;\n"
+        return out + f"    const {field.c_type()} *{field.c_name};\n    uint32_t {field.c_name}_n;\n"
     if field.optional:
-        return out + f"    const {field.c_type()} *{field.name}; /* NULL when absent */\n"
-    return out + f"    {field.c_type()} {field.name};\n"
+        return out + f"    const {field.c_type()} *{field.c_name}; /* NULL when absent */\n"
+    return out + f"    {field.c_type()} {field.c_name};\n"
 
 
 def bounds(field):
@@ -410,15 +415,15 @@ def bounds(field):
 def struct_h(struct):
     out = ""
     for field in struct.fields:
-        prefix = f"{struct.name}_{field.name}".upper()
+        prefix = f"{struct.c_name}_{field.c_name}".upper()
         if field.max:
             out += f"#define {prefix}_MAX {field.max}\n"
         if field.list:
             out += f"#define {prefix}_MAX_ITEMS {field.max_items}\n"
     out += "\n" if out else ""
-    out += comment(struct.doc) + f"struct {struct.name} {{\n"
+    out += comment(struct.doc) + f"struct {struct.c_name} {{\n"
     out += "".join(field_h(f) for f in struct.fields) or "    char nothing; /* a message without fields */\n"
-    n = struct.name
+    n = struct.c_name
     return out + f"""}};
 
 extern const struct wire_struct {n}_struct;
@@ -444,13 +449,13 @@ def header(schema, file):
 
 def enum_c(enum):
     values = "".join(f'    {{{v["id"]}, "{v["name"]}"}},\n' for v in enum.values)
-    return f"""static const struct wire_enum_value {enum.name}_values[] = {{
+    return f"""static const struct wire_enum_value {enum.c_name}_values[] = {{
 {values}}};
-const struct wire_enum {enum.name}_enum = {{"{enum.name}", {enum.name}_values, {len(enum.values)}}};
+const struct wire_enum {enum.c_name}_enum = {{"{enum.name}", {enum.c_name}_values, {len(enum.values)}}};
 
-const char *{enum.name}_name(enum {enum.name} v)
+const char *{enum.c_name}_name(enum {enum.c_name} v)
 {{
-    return wire_enum_name(&{enum.name}_enum, (uint32_t)v);
+    return wire_enum_name(&{enum.c_name}_enum, (uint32_t)v);
 }}
 
 """
@@ -464,16 +469,16 @@ def number(value):
 
 
 def field_c(struct, field):
-    owner = f"struct {struct.name}"
+    owner = f"struct {struct.c_name}"
     parts = [
         f'.name = "{field.name}"',
         f'.path = "{struct.name}.{field.name}"',
         f".id = {field.id}",
         f".type = WIRE_T_{field.type.upper()}",
-        f".offset = offsetof({owner}, {field.name})",
+        f".offset = offsetof({owner}, {field.c_name})",
     ]
     if field.list:
-        parts += [".list = true", f".offset_n = offsetof({owner}, {field.name}_n)", f".max_items = {field.max_items}"]
+        parts += [".list = true", f".offset_n = offsetof({owner}, {field.c_name}_n)", f".max_items = {field.max_items}"]
         parts += [f".item_size = sizeof({field.c_type()})"]
     parts += [".required = true"] if field.required else []
     parts += [".optional = true"] if field.optional else []
@@ -486,14 +491,14 @@ def field_c(struct, field):
         rules = [f"WIRE_{key}_{field.rules[key]}".upper() for key in RULES]
         parts += [f".rule = {{{', '.join(rules)}, {field.rules['level']}, {field.names_within()}}}"]
     if field.type == "struct":
-        parts += [f".sub = &{field.ref}_struct"]
+        parts += [f".sub = &{field.target.c_name}_struct"]
     if field.type == "enum":
-        parts += [f".names = &{field.ref}_enum"]
+        parts += [f".names = &{field.target.c_name}_enum"]
     return "    {" + ",\n     ".join(parts) + "},\n"
 
 
 def struct_c(struct):
-    n = struct.name
+    n = struct.c_name
     fields = "".join(field_c(struct, f) for f in struct.fields)
     table = f"static const struct wire_field {n}_fields[] = {{\n{fields}}};\n" if fields else ""
     checks = "".join(
@@ -501,7 +506,7 @@ def struct_c(struct):
         for f in struct.fields if f.type == "enum"
     )
     return f"""{table}{checks}const struct wire_struct {n}_struct = {{
-    .name = "{n}",
+    .name = "{struct.name}",
     .size = sizeof(struct {n}),
     .fields = {n + "_fields" if fields else "NULL"},
     .fields_n = {len(struct.fields)},
@@ -562,7 +567,7 @@ def kinds_h(schema):
     lanes = schema.items[LANES]
     kinds = ""
     for message in schema.messages():
-        kinds += comment(message.doc, "    ") + f"    WIRE_{message.name.upper()} = {message.kind},\n"
+        kinds += comment(message.doc, "    ") + f"    WIRE_{message.c_name.upper()} = {message.kind},\n"
     return f"""{banner("")}#ifndef KITH_WIRE_GEN_KINDS_H
 #define KITH_WIRE_GEN_KINDS_H
 /*
@@ -597,7 +602,7 @@ extern const uint32_t wire_structs_n;
 def kinds_c(schema):
     files = sorted({m.file for m in schema.structs()})
     rows = "".join(
-        f"    {{WIRE_{m.name.upper()}, {LANES.upper()}_{m.lane.upper()}, &{m.name}_struct, {number(room(m))}}},\n"
+        f"    {{WIRE_{m.c_name.upper()}, {LANES.upper()}_{m.lane.upper()}, &{m.c_name}_struct, {number(room(m))}}},\n"
         for m in schema.messages()
     )
     structs = sorted(schema.structs(), key=lambda s: s.name)
@@ -609,7 +614,7 @@ const struct wire_kind_info wire_kinds[] = {{
 const uint32_t wire_kinds_n = {len(schema.messages())};
 
 const struct wire_struct *const wire_structs[] = {{
-{"".join(f"    &{s.name}_struct,{chr(10)}" for s in structs)}}};
+{"".join(f"    &{s.c_name}_struct,{chr(10)}" for s in structs)}}};
 const uint32_t wire_structs_n = {len(structs)};
 """
 

@@ -76,6 +76,8 @@ class Message:
     def __init__(self, file: str, table: Table) -> None:
         self.file = file
         self.name: str = table["name"]
+        self.c_name: str = table.get("c_name", self.name)
+        self.c_fields = {field["name"]: field.get("c_name", field["name"]) for field in table.get("fields", [])}
         self.where = where = f"{file}.toml: message {self.name}"
         # Optional fields are pointers, which a declaration cannot fill in.
         self.field_types = {field["name"]: field["type"] for field in table.get("fields", []) if not field.get("optional")}

@@ -72,6 +72,17 @@ class Generator(unittest.TestCase):
         with Folder(a=spec % f'type="bool", {rules}') as folder:
             self.assertEqual(folder.generate().returncode, 0)
 
+    def test_a_c_name_changes_no_public_name(self):
+        renamed = GOOD.replace('name = "leaf"', 'name = "leaf"\nc_name = "node"').replace('name="text"', 'name="text", c_name="body"')
+        with Folder(a=renamed) as folder:
+            self.assertEqual(folder.generate().returncode, 0)
+            files = folder.outputs()
+        for declaration in ("const struct node *leaves;", "struct bytes body;", "PING_BODY_MAX", "node_encode("):
+            self.assertIn(declaration, files["a.h"])
+        for public in ('.name = "leaf"', '.name = "text"', '"ping.text"'):
+            self.assertIn(public, files["a.c"])
+        self.refused("C name", a=GOOD.replace('name="text"', 'name="text", c_name="leaves"'))
+
     def test_same_input_same_output(self):
         with Folder(a=GOOD) as one, Folder(a=GOOD) as two:
             self.assertEqual(one.generate("a").returncode, 0)
